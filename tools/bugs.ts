@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { PLANTED_BUGS } from '@torc/base/ports/probe';
-import { catchAll, type KnownSeeds } from '@torc/sim/bugs/catchers';
+import { detectPlantedBugs, type SeedsByBug } from '@torc/sim/bugs/detectors';
 import { Progress } from './progress.ts';
 import { root } from './root.ts';
 
@@ -40,12 +40,12 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 const bugs = PLANTED_BUGS.filter((bug) => wanted === undefined || wanted.includes(bug));
-const stored = JSON.parse(readFileSync(KNOWN_FILE, 'utf8')) as KnownSeeds;
+const stored = JSON.parse(readFileSync(KNOWN_FILE, 'utf8')) as SeedsByBug;
 const seeds: Record<string, number> = { ...stored };
 let missed = 0;
 process.stdout.write(`${'bug'.padEnd(40)} ${'caught by'.padEnd(40)} runs  verdict\n`);
 const progress = new Progress('bugs', bugs.length);
-for await (const { bug, catcher, runs, seed, verdict } of catchAll(
+for await (const { bug, detector: catcher, runs, seed, verdict } of detectPlantedBugs(
   bugs,
   Number(values.most),
   values.known ? stored : {},

@@ -10,40 +10,40 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { planOf } from '@torc/sim/cluster/plan';
+import { parsePlan } from '@torc/sim/cluster/plan';
 import { runSeed } from '@torc/sim/cluster/seed-run';
 import type { CrashPoint } from '@torc/sim/disk/operations';
-import { type CrashLoss, NodeRun } from '@torc/sim/runs/node-run';
+import { type CrashLossMode, NodeRun } from '@torc/sim/runs/node-run';
 import {
-  FLUSHING_WEIGHTS,
-  HARSH_TABLE_WEIGHTS,
-  HARSH_WEIGHTS,
-  PLAIN_WEIGHTS,
-  TABLE_WEIGHTS,
-  type Weights,
+  FLUSH_STEP_WEIGHTS,
+  COMPACTION_FAULT_STEP_WEIGHTS,
+  DISK_FAULT_STEP_WEIGHTS,
+  BASE_STEP_WEIGHTS,
+  COMPACTION_STEP_WEIGHTS,
+  type StepWeights,
 } from '@torc/sim/runs/script';
 import { root } from './root.ts';
-import { CORPUS_FILE } from './sim/shrink-one.ts';
+import { CORPUS_FILE } from './sim/shrink-plan.ts';
 
-const WEIGHTS: Readonly<Record<string, Weights>> = {
-  plain: PLAIN_WEIGHTS,
-  harsh: HARSH_WEIGHTS,
-  tables: TABLE_WEIGHTS,
-  'harsh-tables': HARSH_TABLE_WEIGHTS,
-  flushing: FLUSHING_WEIGHTS,
+const WEIGHTS: Readonly<Record<string, StepWeights>> = {
+  plain: BASE_STEP_WEIGHTS,
+  harsh: DISK_FAULT_STEP_WEIGHTS,
+  tables: COMPACTION_STEP_WEIGHTS,
+  'harsh-tables': COMPACTION_FAULT_STEP_WEIGHTS,
+  flushing: FLUSH_STEP_WEIGHTS,
 };
 
 interface CorpusRun {
   readonly seed: number;
   readonly steps: number;
   readonly weights: string;
-  readonly change: Partial<Weights>;
+  readonly change: Partial<StepWeights>;
   /**
    * The point at which the simulated node first crashes. This field and the next two are documented in
    * `NodeRunOptions`.
    */
   readonly crash?: CrashPoint;
-  readonly loss?: CrashLoss;
+  readonly loss?: CrashLossMode;
   readonly stepsAfter?: number;
   readonly found: string;
 }
@@ -75,7 +75,7 @@ for (const { seed, steps, weights, change, found, ...crash } of chosenRuns()) {
   const base = WEIGHTS[weights];
   if (base === undefined) throw new RangeError(`unknown --weights: ${weights}`);
   const result = await new NodeRun({ seed, steps, weights: { ...base, ...change }, ...crash }).run();
-  const verdict = result.violations[0] ?? `good: ${result.writes} writes, ${result.lives} starts`;
+  const verdict = result.violations[0] ?? `good: ${result.writes} writes, ${result.incarnations} starts`;
   if (result.violations.length > 0) bad += 1;
   process.stdout.write(`seed ${seed} (${steps} steps, ${weights}): ${verdict} (${found})\n`);
 }
@@ -95,7 +95,7 @@ function clusterRuns(): readonly ClusterCorpusRun[] {
 }
 
 for (const { plan, found } of clusterRuns()) {
-  const run = await runSeed(planOf(plan));
+  const run = await runSeed(parsePlan(plan));
   if (run.violations.length > 0) bad += 1;
   const verdict = run.violations[0] ?? `good: ${run.operations.writes} writes, ${run.operations.reads} reads`;
   process.stdout.write(`cluster, seed ${run.seed}: ${verdict} (${found})\n`);

@@ -14,10 +14,10 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { enumerateCrashes } from '@torc/sim/runs/crash-enumeration';
 import { EngineRun } from '@torc/sim/runs/engine-run';
-import { CutRun } from '@torc/sim/runs/cut-run';
-import { FlipRun } from '@torc/sim/runs/flip-run';
+import { TruncationRun } from '@torc/sim/runs/truncation-run';
+import { BitFlipRun } from '@torc/sim/runs/bit-flip-run';
 import { NodeRun } from '@torc/sim/runs/node-run';
-import { HARSH_TABLE_WEIGHTS } from '@torc/sim/runs/script';
+import { COMPACTION_FAULT_STEP_WEIGHTS } from '@torc/sim/runs/script';
 import { Progress } from './progress.ts';
 
 const { values } = parseArgs({
@@ -123,7 +123,7 @@ for (const [where, count] of [...struck].sort(([, a], [, b]) => b - a))
 const others = new Progress('other runs', HARSH_RUNS + DAMAGED_RUNS);
 for (let seed = first; seed < first + HARSH_RUNS; seed += 1) {
   others.at(seed - first);
-  const run = await new NodeRun({ seed, steps: 80, weights: HARSH_TABLE_WEIGHTS }).run();
+  const run = await new NodeRun({ seed, steps: 80, weights: COMPACTION_FAULT_STEP_WEIGHTS }).run();
   add(reached, run.reached);
   for (const problem of run.violations) violation(`harsh run, seed ${seed}: ${problem}`);
 }
@@ -138,7 +138,7 @@ process.stdout.write(`other runs         ${HARSH_RUNS} with full disks, ${DAMAGE
 const flips = new Progress('bit flips and cuts', 3);
 for (const clean of [true, false]) {
   flips.at(clean ? 0 : 1);
-  const result = await new FlipRun(first, clean).run();
+  const result = await new BitFlipRun(first, clean).run();
   add(reached, result.reached);
   for (const problem of result.violations) violation(problem);
   const { flips: flipped, errors, damagedReads, scrubbed } = result;
@@ -150,7 +150,7 @@ for (const clean of [true, false]) {
   );
 }
 flips.at(2);
-const cut = await new CutRun(first).run();
+const cut = await new TruncationRun(first).run();
 for (const problem of cut.violations) violation(problem);
 process.stdout.write(
   `files cut short    ${String(cut.cuts).padStart(6)} times, closed cleanly: ${cut.refused} detected at startup\n`,

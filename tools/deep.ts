@@ -14,12 +14,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { RunTotals, type TotalsData } from '@torc/sim/cluster/run-totals';
+import { RunTotals, type RunTotalsJson } from '@torc/sim/cluster/run-totals';
 import { runCommand, stopAll } from './check/command.ts';
 import { schedule } from './check/schedule.ts';
 import type { Step } from './check/step.ts';
 import { binFolder } from './root.ts';
-import { freshSeed, wholeNumber } from './sim/whole-number.ts';
+import { freshSeed, parseIntegerOption } from './sim/numeric-options.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({
@@ -33,13 +33,13 @@ if (values.help) {
   process.exit(0);
 }
 
-const SEEDS = wholeNumber('seeds', values.seeds, 300, 1);
+const SEEDS = parseIntegerOption('seeds', values.seeds, 300, 1);
 const SEEDS_A_STEP = Math.min(25, SEEDS);
 const STEP_LIMIT_MS = 3 * 60 * 60_000;
 const CLIENT_MATRIX = '../packages/server/test/clients/cluster-matrix.deep.test.ts';
 const SMALL_DISKS = '../packages/server/test/nemesis/small-disks.long.test.ts';
 
-const first = wholeNumber('seed', values.seed, freshSeed());
+const first = parseIntegerOption('seed', values.seed, freshSeed());
 const folder = mkdtempSync(join(tmpdir(), 'torc-deep-'));
 
 function step(name: string, about: string, file: string, args: readonly string[]): Step {
@@ -68,7 +68,7 @@ function seedsFrom(at: number): Step {
 const all: readonly Step[] = [
   // This step runs alone because it needs both CPUs. Its tests run rings of real processes, which could time out if
   // another step competed for the CPUs.
-  { ...step('tests', 'every step of the gate, with this seed', 'check/main.ts', ['--deep']), runsAlone: true },
+  { ...step('tests', 'every step of the gate, with this seed', 'check/main.ts', ['--deep']), isExclusive: true },
   step('crash', 'crash enumeration', 'crash.ts', ['--scripts', '40', '--seed', String(first)]),
   step('bugs', 'planted bugs, with more runs each', 'bugs.ts', ['--most', '1000']),
   step('nodes', 'one node, and one engine, from many seeds', 'node-runs.ts', [
@@ -115,7 +115,7 @@ for (const {
 } of finished) {
   if (!name.startsWith('seeds from') || !result.ok) continue;
   const file = join(folder, `${name.slice('seeds from '.length)}.json`);
-  totals.merge(JSON.parse(readFileSync(file, 'utf8')) as TotalsData);
+  totals.merge(JSON.parse(readFileSync(file, 'utf8')) as RunTotalsJson);
 }
 rmSync(folder, { recursive: true });
 const failed = finished.filter(({ result }) => !result.ok).map(({ step: { name } }) => name);

@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { FAULT_NAMES, FAULTS, type FaultName } from '@torc/testkit/nemesis/faults/faults';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
-import { minutesOf, wholeNumber } from './sim/whole-number.ts';
+import { parseMinutesOption, parseIntegerOption } from './sim/numeric-options.ts';
 
 const help = `npm run nemesis -- [options]
 
@@ -92,14 +92,14 @@ function enterNamespace(): void {
 async function nemesis(values: Values): Promise<void> {
   const plan = {
     seed: values.seed ?? String(randomInt(2 ** 32)),
-    seconds: minutesOf(values.minutes, 3) * 60,
+    seconds: parseMinutesOption(values.minutes, 3) * 60,
     faults: faultsOf(values.faults),
-    longestMs: wholeNumber('longest', values.longest, 60, 1) * 1000,
-    nodes: wholeNumber('nodes', values.nodes, 5, 3),
-    clients: wholeNumber('clients', values.clients, 16, 2),
-    thinkMs: wholeNumber('think', values.think, 10),
-    large: { clients: wholeNumber('large', values.large, 2), size: LARGE_SIZE },
-    calmMs: wholeNumber('calm', values.calm, 30) * 1000,
+    longestMs: parseIntegerOption('longest', values.longest, 60, 1) * 1000,
+    nodes: parseIntegerOption('nodes', values.nodes, 5, 3),
+    clients: parseIntegerOption('clients', values.clients, 16, 2),
+    thinkMs: parseIntegerOption('think', values.think, 10),
+    large: { clients: parseIntegerOption('large', values.large, 2), size: LARGE_SIZE },
+    calmMs: parseIntegerOption('calm', values.calm, 30) * 1000,
     keeps: values.keep,
   };
   if (plan.faults.includes('full-disk')) enterNamespace();

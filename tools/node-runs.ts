@@ -9,8 +9,13 @@ import { CRASH_MOMENTS } from '@torc/sim/disk/operations';
 import { SimRandom } from '@torc/sim/random';
 import { EngineRun } from '@torc/sim/runs/engine-run';
 import { NodeRun } from '@torc/sim/runs/node-run';
-import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '@torc/sim/runs/script';
-import { wholeNumber } from './sim/whole-number.ts';
+import {
+  FLUSH_STEP_WEIGHTS,
+  COMPACTION_FAULT_STEP_WEIGHTS,
+  DISK_FAULT_STEP_WEIGHTS,
+  type StepWeights,
+} from '@torc/sim/runs/script';
+import { parseIntegerOption } from './sim/numeric-options.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { seed: text, runs: text, help: { type: 'boolean', default: false } } });
@@ -20,11 +25,11 @@ if (values.help) {
   process.exit(0);
 }
 
-const SHAPES: readonly Weights[] = [HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, FLUSHING_WEIGHTS];
+const SHAPES: readonly StepWeights[] = [COMPACTION_FAULT_STEP_WEIGHTS, DISK_FAULT_STEP_WEIGHTS, FLUSH_STEP_WEIGHTS];
 const STEPS = 80;
 
-const first = wholeNumber('seed', values.seed, 1);
-const runs = wholeNumber('runs', values.runs, 200, 1);
+const first = parseIntegerOption('seed', values.seed, 1);
+const runs = parseIntegerOption('runs', values.runs, 200, 1);
 let bad = 0;
 
 function tell(what: string, seed: number, violations: readonly string[]): void {
@@ -35,7 +40,7 @@ function tell(what: string, seed: number, violations: readonly string[]): void {
 for (let seed = first; seed < first + runs; seed += 1) {
   const random = new SimRandom(seed).fork('harsh run');
   const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
-  const weights = SHAPES[seed % SHAPES.length] as Weights;
+  const weights = SHAPES[seed % SHAPES.length] as StepWeights;
   tell('node', seed, (await new NodeRun({ seed, steps: STEPS, weights, crash }).run()).violations);
   tell('engine', seed, (await new EngineRun({ seed, steps: STEPS, flips: seed % 2 === 1 }).run()).violations);
 }

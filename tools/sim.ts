@@ -7,13 +7,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { PLANTED_BUGS, type PlantedBug } from '@torc/base/ports/probe';
-import { ALL_PACES, drawPlan, isLayoutSeed } from '@torc/sim/cluster/plan-draw';
-import { planOf, type ClusterPlan } from '@torc/sim/cluster/plan';
+import { TRAFFIC_PATTERNS, generatePlan, seedChangesSharding } from '@torc/sim/cluster/plan-generator';
+import { parsePlan, type ClusterPlan } from '@torc/sim/cluster/plan';
 import { runSeeds } from './sim/run-seeds.ts';
-import { runLeaders } from './sim/run-leaders.ts';
+import { runReplicationSim } from './sim/run-leaders.ts';
 import { runScenario } from './sim/run-scenario.ts';
-import { shrinkOne } from './sim/shrink-one.ts';
-import { freshSeed, minutesOf, wholeNumber } from './sim/whole-number.ts';
+import { shrinkFailingPlan } from './sim/shrink-plan.ts';
+import { freshSeed, parseMinutesOption, parseIntegerOption } from './sim/numeric-options.ts';
 
 const help = `npm run sim -- [options]
 
@@ -84,19 +84,20 @@ function oneOf<T extends string>(name: string, given: string, all: readonly T[])
   process.exit(2);
 }
 
-const first = values.fresh ? freshSeed() : wholeNumber('seed', values.seed, 1);
-const count = wholeNumber('seeds', values.seeds, values.seed === undefined ? 20 : 1);
-const untilMs = values.minutes === undefined ? undefined : performance.now() + minutesOf(values.minutes, 1) * 60_000;
+const first = values.fresh ? freshSeed() : parseIntegerOption('seed', values.seed, 1);
+const count = parseIntegerOption('seeds', values.seeds, values.seed === undefined ? 20 : 1);
+const untilMs =
+  values.minutes === undefined ? undefined : performance.now() + parseMinutesOption(values.minutes, 1) * 60_000;
 const planted: readonly PlantedBug[] = values.plant === undefined ? [] : [oneOf('plant', values.plant, PLANTED_BUGS)];
 
 function planOfSeed(seed: number): ClusterPlan {
-  return drawPlan({
+  return generatePlan({
     seed,
-    changesLayout: values.layouts || isLayoutSeed(seed),
-    operations: wholeNumber('operations', values.operations, 2200, 1),
-    ...(values.faults === undefined ? {} : { faults: wholeNumber('faults', values.faults, 14) }),
-    ...(values.changes === undefined ? {} : { changes: wholeNumber('changes', values.changes, 0) }),
-    ...(values.pace === undefined ? {} : { pace: oneOf('pace', values.pace, ALL_PACES) }),
+    changesLayout: values.layouts || seedChangesSharding(seed),
+    operations: parseIntegerOption('operations', values.operations, 2200, 1),
+    ...(values.faults === undefined ? {} : { faults: parseIntegerOption('faults', values.faults, 14) }),
+    ...(values.changes === undefined ? {} : { changes: parseIntegerOption('changes', values.changes, 0) }),
+    ...(values.pace === undefined ? {} : { pace: oneOf('pace', values.pace, TRAFFIC_PATTERNS) }),
     ...(values.dcs === undefined ? {} : { dcs: Number(oneOf('dcs', values.dcs, ['1', '2', '3'])) as 1 | 2 | 3 }),
   });
 }
@@ -107,7 +108,7 @@ function planOfSeed(seed: number): ClusterPlan {
  */
 function plans(): () => ClusterPlan | undefined {
   if (values.plan !== undefined) {
-    const stored = [planOf(JSON.parse(readFileSync(values.plan, 'utf8')))];
+    const stored = [parsePlan(JSON.parse(readFileSync(values.plan, 'utf8')))];
     return () => stored.shift();
   }
   let seed = first;
@@ -123,15 +124,15 @@ async function main(): Promise<boolean> {
   if (values.fresh) process.stdout.write(`first seed ${first}\n`);
   if (values.leaders) {
     const goesOn = (done: number): boolean => (untilMs === undefined ? done < count : performance.now() < untilMs);
-    return runLeaders({ first, goesOn, planted, verbose });
+    return runReplicationSim({ first, goesOn, planted, verbose });
   }
   const next = plans();
   if (shrink) {
     const plan = next();
-    const mostRuns = wholeNumber('runs', values.runs, 300, 1);
-    return plan === undefined || !(await shrinkOne(plan, { planted, mostRuns, out, keep }));
+    const maxRuns = parseIntegerOption('runs', values.runs, 300, 1);
+    return plan === undefined || !(await shrinkFailingPlan(plan, { planted, maxRuns, out, keep }));
   }
-  const totals = await runSeeds({ jobs: wholeNumber('jobs', values.jobs, 1, 1), planted, verbose, next });
+  const totals = await runSeeds({ jobs: parseIntegerOption('jobs', values.jobs, 1, 1), planted, verbose, next });
   process.stdout.write(`\n${totals.lines().join('\n')}\n`);
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(totals.data, undefined, 2)}\n`);
   return totals.data.violations.length === 0;

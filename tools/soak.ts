@@ -8,11 +8,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { ALL_PACES, drawPlan, isLayoutSeed } from '@torc/sim/cluster/plan-draw';
-import { RunTotals, type TotalsData } from '@torc/sim/cluster/run-totals';
-import type { SeedRun } from '@torc/sim/cluster/seed-run';
+import { TRAFFIC_PATTERNS, generatePlan, seedChangesSharding } from '@torc/sim/cluster/plan-generator';
+import { RunTotals, type RunTotalsJson } from '@torc/sim/cluster/run-totals';
+import type { SeedResult } from '@torc/sim/cluster/seed-run';
 import { SeedPool } from './sim/seed-pool.ts';
-import { freshSeed, minutesOf, wholeNumber } from './sim/whole-number.ts';
+import { freshSeed, parseMinutesOption, parseIntegerOption } from './sim/numeric-options.ts';
 
 const help = `npm run sim:soak -- [options]
 
@@ -76,7 +76,7 @@ function store(): void {
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(totals.data, undefined, 2)}\n`);
 }
 
-function told(run: SeedRun): void {
+function told(run: SeedResult): void {
   totals.add(run);
   for (const violation of run.violations) process.stdout.write(`\nVIOLATION seed ${run.seed}: ${violation}\n`);
   if (run.violations.length === 0) return;
@@ -86,26 +86,26 @@ function told(run: SeedRun): void {
 }
 
 async function soak(): Promise<void> {
-  const hours = wholeNumber('hours', values.hours, Number.MAX_SAFE_INTEGER, 1);
+  const hours = parseIntegerOption('hours', values.hours, Number.MAX_SAFE_INTEGER, 1);
   const isTimed = values.minutes !== undefined || values.hours === undefined;
-  const minutes = isTimed ? minutesOf(values.minutes, 10) : Number.POSITIVE_INFINITY;
-  const pace = ALL_PACES.find((one) => one === values.pace);
+  const minutes = isTimed ? parseMinutesOption(values.minutes, 10) : Number.POSITIVE_INFINITY;
+  const pace = TRAFFIC_PATTERNS.find((one) => one === values.pace);
   if (values.pace !== undefined && pace === undefined) {
-    process.stderr.write(`--pace takes one of ${ALL_PACES.join(', ')}, not ${values.pace}\n`);
+    process.stderr.write(`--pace takes one of ${TRAFFIC_PATTERNS.join(', ')}, not ${values.pace}\n`);
     process.exitCode = 2;
     return;
   }
-  const faults = values.faults === undefined ? {} : { faults: wholeNumber('faults', values.faults, 0) };
-  const changes = values.changes === undefined ? {} : { changes: wholeNumber('changes', values.changes, 0) };
-  let seed = wholeNumber('seed', values.seed, freshSeed());
+  const faults = values.faults === undefined ? {} : { faults: parseIntegerOption('faults', values.faults, 0) };
+  const changes = values.changes === undefined ? {} : { changes: parseIntegerOption('changes', values.changes, 0) };
+  let seed = parseIntegerOption('seed', values.seed, freshSeed());
   process.stdout.write(`first seed ${seed}\n`);
   const pool = new SeedPool({
-    jobs: wholeNumber('jobs', values.jobs, 2, 1),
+    jobs: parseIntegerOption('jobs', values.jobs, 2, 1),
     planted: [],
     next: () =>
       minutesSoFar() < minutes && totals.hours < hours
-        ? drawPlan({
-            changesLayout: values.layouts || isLayoutSeed(seed),
+        ? generatePlan({
+            changesLayout: values.layouts || seedChangesSharding(seed),
             seed: seed++,
             ...faults,
             ...changes,
@@ -126,7 +126,7 @@ async function soak(): Promise<void> {
 
 if (values.help) process.stdout.write(help);
 else if (values.sum) {
-  for (const file of positionals) totals.merge(JSON.parse(readFileSync(file, 'utf8')) as TotalsData);
+  for (const file of positionals) totals.merge(JSON.parse(readFileSync(file, 'utf8')) as RunTotalsJson);
   process.stdout.write(`${totals.lines().join('\n')}\n`);
   store();
 } else await soak();

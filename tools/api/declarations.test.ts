@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { declarationsOf, exportsOf, introOf } from './declarations.ts';
+import { declarationsOf, exportsOf, leadingDocstringOf } from './declarations.ts';
 
 const SOURCE = `/**
  * What it is.
@@ -60,7 +60,7 @@ it('each exported declaration is extracted with its docstring, and without priva
 });
 
 it('each exported name is listed with the module that declares it', () => {
-  assert.equal(introOf(SOURCE), 'What it is.\n\nMore.');
+  assert.equal(leadingDocstringOf(SOURCE), 'What it is.\n\nMore.');
   assert.deepEqual(exportsOf(SOURCE), [
     { name: 'A', from: './a.ts' },
     { name: 'B', from: './a.ts' },

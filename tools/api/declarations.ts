@@ -25,7 +25,7 @@ export function declarationsOf(source: string): readonly Declaration[] {
 }
 
 /** The text of the docstring that the file begins with. */
-export function introOf(source: string): string {
+export function leadingDocstringOf(source: string): string {
   return aboutOf(/^(?:#!.*\n)?(\/\*\*(?:(?!\*\/)[\s\S])*\*\/)/.exec(source)?.[1] ?? '');
 }
 

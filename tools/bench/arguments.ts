@@ -1,29 +1,29 @@
 /** Parses benchmark arguments strictly, so that a typo cannot silently measure something else. */
 
-export function list(text: string): readonly string[] {
+export function parseList(text: string): readonly string[] {
   return text.split(',').map((item) => item.trim());
 }
 
-export function number(name: string, text: string, least: number, most: number): number {
+export function parseNumber(name: string, text: string, min: number, max: number): number {
   const value = Number(text);
-  if (text.trim() !== '' && value >= least && value <= most) return value;
-  throw new Error(`${name} has to be a number from ${least} to ${most}, not "${text}"`);
+  if (text.trim() !== '' && value >= min && value <= max) return value;
+  throw new Error(`${name} has to be a number from ${min} to ${max}, not "${text}"`);
 }
 
-export function whole(name: string, text: string, least: number, most: number): number {
-  const value = number(name, text, least, most);
+export function parseInteger(name: string, text: string, min: number, max: number): number {
+  const value = parseNumber(name, text, min, max);
   if (Number.isInteger(value)) return value;
   throw new Error(`${name} has to be a whole number, not "${text}"`);
 }
 
 /** Returns the names listed in `text`, in report order, or all names if the option was omitted. */
-export function chosen<Name extends string>(
+export function parseChoices<Name extends string>(
   option: string,
   text: string | undefined,
   known: readonly Name[],
 ): readonly Name[] {
   if (text === undefined) return known;
-  const asked = list(text);
+  const asked = parseList(text);
   const unknown = asked.find((name) => !known.some((one) => one === name));
   if (unknown !== undefined) throw new Error(`${option} knows ${known.join(', ')}, not "${unknown}"`);
   return known.filter((name) => asked.includes(name));

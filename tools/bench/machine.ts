@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, fdatasyncSync, openSync, readFileSync, realpathSync, unlinkSync, writeSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { percentile } from './spread.ts';
+import { percentile } from './statistics.ts';
 
 export interface Machine {
   readonly cores: number;

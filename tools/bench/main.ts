@@ -4,7 +4,7 @@
  * They are run manually, and their results are quoted with the machine. They are not tests, because a test that depends
  * on speed would fail on slower machines.
  */
-import { benchAbuse } from './abuse/abuse.ts';
+import { benchAbusiveClients } from './abuse/abuse.ts';
 import { abuseHelp, parseAbuseOptions } from './abuse/options.ts';
 import { benchBackup } from './backup/backup.ts';
 import { backupHelp, parseBackupOptions } from './backup/options.ts';
@@ -38,8 +38,8 @@ import { parseRecoveryOptions, recoveryHelp } from './recovery/options.ts';
 import { benchRecovery } from './recovery/recovery.ts';
 import { parseRespOptions, respHelp } from './resp/options.ts';
 import { benchResp } from './resp/resp.ts';
-import { parseReturnOptions, returnHelp } from './return/options.ts';
-import { benchReturn } from './return/return.ts';
+import { parseCatchUpOptions, catchUpHelp } from './return/options.ts';
+import { benchCatchUp } from './return/return.ts';
 import { parseScaleOptions, scaleHelp } from './scale/options.ts';
 import { parseQueueOptions, queueHelp } from './queue/options.ts';
 import { benchQueue } from './queue/queue.ts';
@@ -102,9 +102,9 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   engine: (args) => run(parseEngineOptions(args), engineHelp, benchEngine),
   open: (args) => run(parseOpenOptions(args), openHelp, benchOpen),
   pauses: (args) => run(parsePausesOptions(args), pausesHelp, benchPauses),
-  abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbuse),
+  abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbusiveClients),
   failover: (args) => run(parseFailoverOptions(args), failoverHelp, benchFailover),
-  return: (args) => run(parseReturnOptions(args), returnHelp, benchReturn),
+  return: (args) => run(parseCatchUpOptions(args), catchUpHelp, benchCatchUp),
   recovery: (args) => run(parseRecoveryOptions(args), recoveryHelp, benchRecovery),
   grow: (args) => run(parseGrowOptions(args), growHelp, benchGrow),
   overload: (args) => run(parseOverloadOptions(args), overloadHelp, benchOverload),

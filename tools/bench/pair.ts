@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import type { Cluster } from './cluster/contenders/contender.ts';
 import { startWithTwoReplicas } from './cluster/contenders/redis.ts';
 import { startRing } from './cluster/contenders/torc.ts';
-import { respLanes } from './cluster/resp-lane.ts';
+import { respConnectionOpener } from './cluster/resp-connection.ts';
 import type { RedisPrograms } from './redis-programs.ts';
 import { startContender } from './resp/contenders.ts';
-import { mainFileOf, ringPrograms } from './ring.ts';
-import { ratioSpread, spreadOf } from './spread.ts';
+import { mainFileOf, ringNodeCommands } from './ring.ts';
+import { ratioMinMedianMax, minMedianMaxOf } from './statistics.ts';
 
-export type Pair<T = Cluster> = Readonly<Record<'torc' | 'redis', T>>;
+export type TorcAndRedis<T = Cluster> = Readonly<Record<'torc' | 'redis', T>>;
 
 export interface Measurement {
   readonly opsPerSec: number;
@@ -19,10 +19,10 @@ export interface Measurement {
 }
 
 /** A standalone node, and redis-server at appendfsync always. */
-export async function startStandalonePair(dataRoot: string, programs: RedisPrograms): Promise<Pair> {
+export async function startStandalonePair(dataRoot: string, programs: RedisPrograms): Promise<TorcAndRedis> {
   const start = async (name: 'torc' | 'redis-always'): Promise<Cluster> => {
     const server = await startContender({ name, dataRoot, programs, valueBytes: 0, torcMain: mainFileOf() });
-    return { servers: [server], ports: [server.port], open: respLanes(false) };
+    return { servers: [server], ports: [server.port], open: respConnectionOpener(false) };
   };
   return { torc: await start('torc'), redis: await start('redis-always') };
 }
@@ -32,20 +32,20 @@ export async function startReplicatedPair(
   folder: string,
   programs: RedisPrograms,
   flags: readonly string[] = [],
-): Promise<Pair> {
+): Promise<TorcAndRedis> {
   const [torcFolder, redisFolder] = [join(folder, 'torc'), join(folder, 'redis')];
   for (const one of [torcFolder, redisFolder]) mkdirSync(one);
-  const nodes = await ringPrograms(torcFolder, mainFileOf());
+  const nodes = await ringNodeCommands(torcFolder, mainFileOf());
   const torc = await startRing(nodes.map((node) => ({ ...node, args: [...node.args, ...flags] })));
   return { torc, redis: await startWithTwoReplicas(redisFolder, programs.redis) };
 }
 
-export async function stopPair({ torc, redis }: Pair): Promise<void> {
+export async function stopPair({ torc, redis }: TorcAndRedis): Promise<void> {
   await Promise.all([...torc.servers, ...redis.servers].map((server) => server.stop()));
 }
 
 /** Runs a load, and adds the CPU time that the servers used meanwhile. */
-export async function measureOn(
+export async function measureWithCpuTime(
   cluster: Cluster,
   load: () => Promise<{ readonly operations: number; readonly opsPerSec: number }>,
 ): Promise<Measurement> {
@@ -55,12 +55,12 @@ export async function measureOn(
   return { opsPerSec, cpuUs: ((cpuMs() - beganCpuMs) * 1000) / operations };
 }
 
-export async function alternate(
-  pair: Pair,
+export async function runAlternatingRounds(
+  pair: TorcAndRedis,
   rounds: number,
   measure: (cluster: Cluster) => Promise<Measurement>,
-): Promise<Pair<Measurement[]>> {
-  const measured: Pair<Measurement[]> = { torc: [], redis: [] };
+): Promise<TorcAndRedis<Measurement[]>> {
+  const measured: TorcAndRedis<Measurement[]> = { torc: [], redis: [] };
   for (let round = 0; round < rounds; round += 1) {
     for (const name of round % 2 === 0 ? (['torc', 'redis'] as const) : (['redis', 'torc'] as const)) {
       measured[name].push(await measure(pair[name]));
@@ -69,11 +69,11 @@ export async function alternate(
   return measured;
 }
 
-export function summaryOf(measured: Pair<readonly Measurement[]>): string {
-  const of = (name: keyof Pair, field: keyof Measurement): number[] => measured[name].map((one) => one[field]);
-  const { min, median, max } = ratioSpread(of('torc', 'opsPerSec'), of('redis', 'opsPerSec'));
-  const rate = Math.round(spreadOf(of('torc', 'opsPerSec')).median).toLocaleString('en-US');
-  const cpu = (name: keyof Pair): string => spreadOf(of(name, 'cpuUs')).median.toFixed(1);
+export function summaryOf(measured: TorcAndRedis<readonly Measurement[]>): string {
+  const of = (name: keyof TorcAndRedis, field: keyof Measurement): number[] => measured[name].map((one) => one[field]);
+  const { min, median, max } = ratioMinMedianMax(of('torc', 'opsPerSec'), of('redis', 'opsPerSec'));
+  const rate = Math.round(minMedianMaxOf(of('torc', 'opsPerSec')).median).toLocaleString('en-US');
+  const cpu = (name: keyof TorcAndRedis): string => minMedianMaxOf(of(name, 'cpuUs')).median.toFixed(1);
   const ratio = `${median.toFixed(2)} of Redis (${min.toFixed(2)} to ${max.toFixed(2)})`;
   return `${rate} per second, ${ratio}; ${cpu('torc')} µs of CPU each, Redis ${cpu('redis')}`;
 }

@@ -1,11 +1,11 @@
-/** Runs Linux's `perf`, and provides the Node flags that it needs. */
+/** Runs Linux's `runPerf`, and provides the Node flags that it needs. */
 import { execFile, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 /**
- * Node flags that make V8 write a symbol map of its compiled functions, for `perf`. `--logfile=+` sends V8's own log to
- * a temporary file.
+ * Node flags that make V8 write a symbol map of its compiled functions, for `runPerf`. `--logfile=+` sends V8's own log
+ * to a temporary file.
  */
 export const PERF_FLAGS: readonly string[] = ['--perf-basic-prof', '--logfile=+', '--no-logfile-per-isolate'];
 
@@ -13,7 +13,7 @@ export function requirePerf(): void {
   if (spawnSync('perf', ['--version']).status !== 0) throw new Error('it needs perf (Debian: linux-perf)');
 }
 
-export interface Recording {
+export interface PerfRecordOptions {
   readonly pids: readonly number[];
   /** The threads to sample. `main` selects only the thread that runs the event loop. */
   readonly threads: 'main' | 'all';
@@ -23,19 +23,19 @@ export interface Recording {
 }
 
 /** Runs `perf record`. Samples are taken by a timer while a thread runs, and have wall-clock timestamps. */
-export async function record({ pids, threads, perSecond, seconds, file }: Recording): Promise<void> {
+export async function perfRecord({ pids, threads, perSecond, seconds, file }: PerfRecordOptions): Promise<void> {
   for (const pid of pids) namesOf.add(pid);
   const sampling = ['--event=cpu-clock', '--clockid=realtime', `--freq=${perSecond}`, '--no-buildid', '--quiet'];
   const target = [threads === 'main' ? '--tid' : '--pid', pids.join()];
-  await perf('record', ...sampling, ...target, '--output', file, '--', 'sleep', String(seconds));
+  await runPerf('record', ...sampling, ...target, '--output', file, '--', 'sleep', String(seconds));
 }
 
-export async function perf(...args: readonly string[]): Promise<string> {
+export async function runPerf(...args: readonly string[]): Promise<string> {
   return (await promisify(execFile)('perf', args, { maxBuffer: 500 * 1024 * 1024 })).stdout;
 }
 
-/** Removes the checkout's path from a `perf` symbol name. */
-export function shortName(symbol: string): string {
+/** Removes the checkout's path from a `runPerf` symbol name. */
+export function shortSymbolName(symbol: string): string {
   return symbol.replace(/file:\S*\/packages\//, '');
 }
 

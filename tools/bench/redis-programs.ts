@@ -5,9 +5,9 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { root } from '../root.ts';
 import { versionOf } from './machine.ts';
-import { text } from './run-options.ts';
+import { STRING_OPTION } from './run-options.ts';
 
-export type Product = 'redis' | 'valkey';
+export type RedisProduct = 'redis' | 'valkey';
 
 /** File paths, or names to look up on the PATH. They need not exist. */
 export interface RedisPrograms {
@@ -16,18 +16,18 @@ export interface RedisPrograms {
   readonly benchmark: string;
 }
 
-export type Found = { readonly software: string } | { readonly missing: string };
+export type ServerLookupResult = { readonly software: string } | { readonly missing: string };
 
-const PACKAGES: Readonly<Record<Product, string>> = { redis: 'redis-server=8.8', valkey: 'valkey-server=9.1' };
+const PACKAGES: Readonly<Record<RedisProduct, string>> = { redis: 'redis-server=8.8', valkey: 'valkey-server=9.1' };
 
-export const redisArguments = { redis: text, valkey: text } as const;
+export const redisArguments = { redis: STRING_OPTION, valkey: STRING_OPTION } as const;
 
 export const redisHelp = `  --redis FOLDER    the folder with redis-server and redis-benchmark (build/bench/redis/bin, else the PATH)
   --valkey FOLDER   the folder with valkey-server (build/bench/valkey/bin, else the PATH)`;
 
 /** Throws if a folder that the user named lacks its program. */
-export function redisPrograms(folders: Readonly<Partial<Record<Product, string>>>): RedisPrograms {
-  const locate = (product: Product, name: string): string => {
+export function redisPrograms(folders: Readonly<Partial<Record<RedisProduct, string>>>): RedisPrograms {
+  const locate = (product: RedisProduct, name: string): string => {
     const named = folders[product];
     const file = resolve(named ?? join(root, 'build', 'bench', product, 'bin'), name);
     if (existsSync(file)) return file;
@@ -41,12 +41,12 @@ export function redisPrograms(folders: Readonly<Partial<Record<Product, string>>
   };
 }
 
-export function findServer(programs: RedisPrograms, product: Product): Found {
+export function findServer(programs: RedisPrograms, product: RedisProduct): ServerLookupResult {
   const version = versionOf(programs[product]);
   if (version !== undefined) return { software: `${product}-server ${version}` };
   return { missing: `${product}-server is not installed: ${installCommand(product)}` };
 }
 
-export function installCommand(product: Product): string {
+export function installCommand(product: RedisProduct): string {
   return `micromamba create -y -p ./build/bench/${product} -c conda-forge ${PACKAGES[product]}`;
 }

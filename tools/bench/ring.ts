@@ -1,6 +1,6 @@
 /** Starts a ring of Torc nodes with sharded databases. All benchmarks that need a ring use it. */
 import { join } from 'node:path';
-import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
+import { GC_FLAGS } from '@torc/server/process/relaunch';
 import { root } from '../root.ts';
 import { freePorts, type Program } from './server-process.ts';
 
@@ -19,14 +19,14 @@ export function mainFileOf(checkout: string = root): string {
  * flags, because a profiled node does not relaunch itself to set them.
  */
 export function profileFlags(folder: string | undefined): readonly string[] {
-  return folder === undefined ? [] : [...COLLECTOR_FLAGS, '--cpu-prof', `--cpu-prof-dir=${folder}`];
+  return folder === undefined ? [] : [...GC_FLAGS, '--cpu-prof', `--cpu-prof-dir=${folder}`];
 }
 
 /**
  * Returns the command that starts each of the ring's nodes. `main` is Torc's entry file. If its name ends in `.ts`,
  * Torc runs from source.
  */
-export async function ringPrograms(
+export async function ringNodeCommands(
   folder: string,
   main: string,
   runtimeFlags: readonly string[] = [],

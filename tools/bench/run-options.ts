@@ -1,7 +1,7 @@
 /** The options that benchmarks share: the number and length of rounds, the result file, and the data folder. */
 import { join, resolve } from 'node:path';
 import { root } from '../root.ts';
-import { number, whole } from './arguments.ts';
+import { parseNumber, parseInteger } from './arguments.ts';
 
 export interface RunOptions {
   readonly rounds: number;
@@ -12,15 +12,15 @@ export interface RunOptions {
 }
 
 /** The `parseArgs` descriptor of an option that takes a value. */
-export const text = { type: 'string' } as const;
+export const STRING_OPTION = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
 
 /** The `parseArgs` descriptors of the shared options. */
 export const runArguments = {
-  rounds: text,
-  seconds: text,
-  json: text,
-  dir: text,
+  rounds: STRING_OPTION,
+  seconds: STRING_OPTION,
+  json: STRING_OPTION,
+  dir: STRING_OPTION,
   quick: flag,
   help: flag,
 } as const;
@@ -35,8 +35,8 @@ export function runOptions(
   base: { readonly rounds: number; readonly seconds: number },
 ): RunOptions {
   return {
-    rounds: whole('--rounds', values.rounds ?? String(base.rounds), 1, 1000),
-    seconds: number('--seconds', values.seconds ?? String(base.seconds), 0.1, 60),
+    rounds: parseInteger('--rounds', values.rounds ?? String(base.rounds), 1, 1000),
+    seconds: parseNumber('--seconds', values.seconds ?? String(base.seconds), 0.1, 60),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', `${bench}.json`)),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

@@ -2,17 +2,17 @@
  * The process of one store in the engine benchmark, so that memory, garbage and stalls are measured per store. It is
  * started by `engine/store-process.ts`, and exits when its parent does.
  */
-import { Host } from './engine/host.ts';
-import type { Call, Reply } from './engine/protocol.ts';
+import { StoreRequestHandler } from './engine/host.ts';
+import type { RequestMessage, ReplyMessage } from './engine/protocol.ts';
 
-const host = new Host();
+const host = new StoreRequestHandler();
 
-const reply = (message: Reply): void => void process.send?.(message);
+const reply = (message: ReplyMessage): void => void process.send?.(message);
 
 process.on('disconnect', () => process.exit(1));
 // Ctrl-C reaches the whole process group. Ignore it: the parent stops the stores after printing its message.
 process.on('SIGINT', () => {});
-process.on('message', ({ id, operation, request }: Call) => {
+process.on('message', ({ id, operation, request }: RequestMessage) => {
   const handle = host.handlers[operation] as (request: unknown) => Promise<unknown>;
   Promise.resolve()
     .then(() => handle(request))

@@ -1,15 +1,15 @@
 /** Formats numbers, tables and the machine description for all benchmark reports. */
 import type { Machine } from './machine.ts';
-import type { Spread } from './spread.ts';
+import type { MinMedianMax } from './statistics.ts';
 
 /** A target, and whether it was met. */
-export interface Verdict {
+export interface TargetOutcome {
   readonly met: boolean;
   readonly row: string;
   /** The contender that Torc was compared with. */
   readonly against: string;
   readonly atLeast: number;
-  readonly ratio: Spread;
+  readonly ratio: MinMedianMax;
 }
 
 export function machineText(machine: Machine, software: string): string {
@@ -25,23 +25,23 @@ export function machineText(machine: Machine, software: string): string {
   return `${lines.join('\n')}\n`;
 }
 
-export function spread(value: Spread | undefined, show: (number: number) => string): string {
+export function minMedianMaxText(value: MinMedianMax | undefined, show: (number: number) => string): string {
   return value === undefined ? '-' : `${show(value.median)} (${show(value.min)} - ${show(value.max)})`;
 }
 
-export function rate(value: number): string {
+export function rateText(value: number): string {
   return value >= 1_000_000 ? `${(value / 1_000_000).toFixed(2)}M` : `${(value / 1000).toFixed(1)}k`;
 }
 
-export function ratio(value: number): string {
+export function ratioText(value: number): string {
   return value.toFixed(2);
 }
 
-export function mebibytes(bytes: number): string {
+export function mebibytesText(bytes: number): string {
   return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }
 
-export function table(heading: readonly string[], rows: readonly (readonly string[])[]): string {
+export function renderTable(heading: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = heading.map((cell, column) => Math.max(cell.length, ...rows.map((row) => (row[column] ?? '').length)));
   const line = (cells: readonly string[]): string =>
     `  ${cells
@@ -51,15 +51,15 @@ export function table(heading: readonly string[], rows: readonly (readonly strin
   return [heading, ...rows].map((cells) => line(cells)).join('');
 }
 
-export function aimTable(verdicts: readonly Verdict[]): string {
-  return table(
+export function targetTable(verdicts: readonly TargetOutcome[]): string {
+  return renderTable(
     ['', 'row', 'ratio', 'aim', 'median'],
     verdicts.map(({ met, row, against, atLeast, ratio: { median } }) => [
       met ? 'met' : 'MISSED',
       row,
       `torc / ${against}`,
       `>= ${atLeast}`,
-      ratio(median),
+      ratioText(median),
     ]),
   );
 }

@@ -5,8 +5,8 @@ import { describe, it } from 'node:test';
 import { needsOwnProcess } from './own-process.ts';
 import reporter from './reporter.ts';
 import { schedule } from './schedule.ts';
-import { select, type Step, upToTier } from './step.ts';
-import { emptyTally, sum, summaryLine } from './tally.ts';
+import { selectSteps, type Step, stepsUpToTier } from './step.ts';
+import { emptyTestCounts, addTestCounts, summaryLine } from './tally.ts';
 import { readTestLines } from './test-lines.ts';
 
 function step(name: string, needs: readonly string[] = [], ok = true, log: string[] = []): Step {
@@ -26,17 +26,17 @@ describe('selecting steps', () => {
   const all = [step('build'), step('lint'), step('tests:pure'), step('tests:shell', ['build'])];
 
   it('a name prefix selects its steps and their prerequisites, in the defined order', () => {
-    assert.deepEqual(names(select(all, ['tests'])), ['build', 'tests:pure', 'tests:shell']);
+    assert.deepEqual(names(selectSteps(all, ['tests'])), ['build', 'tests:pure', 'tests:shell']);
   });
 
   it('a test tier includes the steps of the quicker tiers', () => {
     const tiered: Step[] = [step('a'), { ...step('b'), tier: 'long' }, { ...step('c'), tier: 'deep' }];
-    const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(upToTier(tiered, tier)).join(''));
+    const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(stepsUpToTier(tiered, tier)).join(''));
     assert.deepEqual(chosen, ['a', 'ab', 'abc']);
   });
 
   it('rejects a name that matches no step', () => {
-    assert.throws(() => select(all, ['test']), /unknown step "test"/);
+    assert.throws(() => selectSteps(all, ['test']), /unknown step "test"/);
   });
 });
 
@@ -45,18 +45,18 @@ describe('scheduling steps', () => {
     const log: string[] = [];
     await schedule([step('a', [], true, log), step('b', [], true, log), step('c', [], true, log)], options);
     let active = 0;
-    let most = 0;
+    let maxActive = 0;
     for (const entry of log) {
       active += entry.startsWith('+') ? 1 : -1;
-      most = Math.max(most, active);
+      maxActive = Math.max(maxActive, active);
     }
-    assert.equal(most, 2);
+    assert.equal(maxActive, 2);
   });
 
   it('runs no other step at the same time as an exclusive step', async () => {
     const log: string[] = [];
-    const alone = (name: string): Step => ({ ...step(name, [], true, log), runsAlone: true });
-    await schedule([alone('a'), step('b', [], true, log), alone('c')], options);
+    const exclusive = (name: string): Step => ({ ...step(name, [], true, log), isExclusive: true });
+    await schedule([exclusive('a'), step('b', [], true, log), exclusive('c')], options);
     assert.deepEqual(log, ['+a', '-a', '+b', '-b', '+c', '-c']);
   });
 
@@ -93,7 +93,7 @@ describe('summary line', () => {
 
   it('sums the counts of several steps', () => {
     const one = { passed: 1, failed: 2, skipped: ['a'] };
-    assert.deepEqual([one, one].reduce(sum, emptyTally), { passed: 2, failed: 4, skipped: ['a', 'a'] });
+    assert.deepEqual([one, one].reduce(addTestCounts, emptyTestCounts), { passed: 2, failed: 4, skipped: ['a', 'a'] });
   });
 });
 
@@ -125,7 +125,7 @@ describe('process isolation', () => {
   it('a test file gets its own process if it spawns processes or changes runtime settings', () => {
     const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
     assert.deepEqual(
-      ['e2e/info', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),
+      ['e2e/info', 'directory-lock', 'small-heap', 'command-table/command-table', 'simulated-server/turns'].map(needs),
       [true, true, true, false, false],
     );
   });

@@ -4,13 +4,13 @@
  */
 import { parseArgs } from 'node:util';
 import { stopAll } from './command.ts';
-import { type DeepTests, InvalidPart, parsePart, partsOf } from './rotation.ts';
-import { schedule, type Finished } from './schedule.ts';
-import { select, UnknownStep, upToTier, type Step } from './step.ts';
-import { deepTier, stepsWith } from './steps.ts';
-import { emptyTally, sum, summaryLine, type Tally } from './tally.ts';
+import { type DeepTests, InvalidPart, parsePart, splitIntoParts } from './rotation.ts';
+import { schedule, type FinishedStep } from './schedule.ts';
+import { selectSteps, UnknownStep, stepsUpToTier, type Step } from './step.ts';
+import { deepTier, allSteps } from './steps.ts';
+import { emptyTestCounts, addTestCounts, summaryLine, type TestCounts } from './tally.ts';
 
-const parts = partsOf(deepTier());
+const parts = splitIntoParts(deepTier());
 
 const help = `npm test                        run the short steps
 npm test -- --long              also run the long steps (about 45 minutes)
@@ -39,7 +39,7 @@ async function main(): Promise<number> {
   if (values.help) return print(help);
   const part = values['deep-part'] === undefined ? undefined : parsePart(values['deep-part'], parts.length);
   const deep = part === undefined ? deepTier() : (parts[part - 1] as DeepTests);
-  const steps = stepsWith(deep);
+  const steps = allSteps(deep);
   if (part !== undefined) print(describePart(part, deep));
   if (values.list) {
     const lines = steps.map(
@@ -53,7 +53,7 @@ async function main(): Promise<number> {
   if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
   // A fixed seed, so that a failure is due to the change being tested. `test:deep` uses a fresh seed.
   process.env['TORC_SEED'] ??= '1';
-  const chosen = values.only === undefined ? upToTier(steps, tier) : select(steps, values.only.split(','));
+  const chosen = values.only === undefined ? stepsUpToTier(steps, tier) : selectSteps(steps, values.only.split(','));
   return runGate(chosen, values.verbose);
 }
 
@@ -67,9 +67,9 @@ async function runGate(chosen: readonly Step[], verbose: boolean): Promise<numbe
   process.on('SIGINT', () => interrupted(130));
   process.on('SIGTERM', () => interrupted(143));
   const startMs = performance.now();
-  const onFinished = (finished: Finished): void => show(finished, verbose);
+  const onFinished = (finished: FinishedStep): void => show(finished, verbose);
   const finished = await schedule(chosen, { lanes, nowMs: () => performance.now(), onFinished });
-  const total = finished.map(({ result }) => countsOf(result)).reduce(sum, emptyTally);
+  const total = finished.map(({ result }) => countsOf(result)).reduce(addTestCounts, emptyTestCounts);
   const skipsFail = process.env['CI'] === 'true' && total.skipped.length > 0;
   if (total.skipped.length > 0) {
     process.stdout.write(skipsFail ? 'skipped tests are failures when CI=true:\n' : 'skipped:\n');
@@ -83,11 +83,11 @@ async function runGate(chosen: readonly Step[], verbose: boolean): Promise<numbe
  * Returns the test counts of a step. If the step has no test counts and failed, it counts as one failed test, so that
  * the summary of a failed run never says "0 failed".
  */
-function countsOf(result: Finished['result']): Tally {
-  return result.tally ?? { ...emptyTally, failed: result.ok ? 0 : 1 };
+function countsOf(result: FinishedStep['result']): TestCounts {
+  return result.tally ?? { ...emptyTestCounts, failed: result.ok ? 0 : 1 };
 }
 
-function show({ step, result, seconds }: Finished, verbose: boolean): void {
+function show({ step, result, seconds }: FinishedStep, verbose: boolean): void {
   const counts = result.tally === undefined ? '' : `  ${summaryLine(result.tally).replace('torc: ', '')}`;
   process.stdout.write(
     `${result.ok ? 'ok  ' : 'FAIL'} ${step.name.padEnd(12)} ${seconds.toFixed(1).padStart(5)} s${counts}\n`,

@@ -11,17 +11,17 @@ import { root } from '../root.ts';
 import { importsOf, resolveImport } from '../source/imports.ts';
 import { tokenize } from '../source/tokens.ts';
 
-const ALONE: ReadonlySet<string> = new Set(['node:child_process', 'node:v8']);
+const ISOLATING_MODULES: ReadonlySet<string> = new Set(['node:child_process', 'node:v8']);
 
 /**
- * Whether a test file must run in its own process. It must if it imports one of the modules in `ALONE`, directly or
- * through test helpers or testkit. `file` is relative to the repository root.
+ * Whether a test file must run in its own process. It must if it imports one of the modules in `ISOLATING_MODULES`,
+ * directly or through test helpers or testkit. `file` is relative to the repository root.
  */
 export function needsOwnProcess(file: string, seen: Set<string> = new Set()): boolean {
   if (seen.has(file)) return false;
   seen.add(file);
   return importsOf(tokenize(readFileSync(join(root, file), 'utf8'))).some(({ specifier }) => {
-    if (ALONE.has(specifier)) return true;
+    if (ISOLATING_MODULES.has(specifier)) return true;
     const path = resolveImport(file, specifier);
     return path !== undefined && /^packages\/(testkit|\w+\/test)\/.*\.ts$/.test(path) && needsOwnProcess(path, seen);
   });

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../root.ts';
 import { filesUnder } from '../source/files.ts';
-import { InvalidPart, OUTSIDE_ROTATION, parsePart, partsOf, type SeedRange } from './rotation.ts';
+import { InvalidPart, FILES_OUTSIDE_ROTATION, parsePart, splitIntoParts, type SeedRange } from './rotation.ts';
 import { deepTier } from './steps.ts';
 
 const TIER = deepTier();
-const PARTS = partsOf(TIER);
+const PARTS = splitIntoParts(TIER);
 const NUMBERS = PARTS.map((_, index) => index + 1);
 
 const parse = (text: string): number => parsePart(text, PARTS.length);
@@ -21,7 +21,7 @@ function seedsIn({ first, count }: SeedRange): number[] {
 
 test('every deep-tier test file is in exactly one part of the CI rotation, or is listed as excluded', () => {
   const onDisk = ['packages', 'tools'].flatMap((folder) => filesUnder(folder, '.deep.test.ts'));
-  assert.deepEqual([...PARTS.flatMap(({ files }) => files), ...OUTSIDE_ROTATION.keys()].toSorted(), onDisk);
+  assert.deepEqual([...PARTS.flatMap(({ files }) => files), ...FILES_OUTSIDE_ROTATION.keys()].toSorted(), onDisk);
   assert.deepEqual(TIER.files.toSorted(), onDisk);
 });
 
@@ -37,7 +37,7 @@ test('each part of the CI rotation has one test file, and one to five seeds', ()
 });
 
 test('the parts of the CI rotation do not depend on the order of the test files', () => {
-  assert.deepEqual(partsOf({ ...TIER, files: TIER.files.toReversed() }), PARTS);
+  assert.deepEqual(splitIntoParts({ ...TIER, files: TIER.files.toReversed() }), PARTS);
 });
 
 test('a commit hash and its abbreviations select the same part of the CI rotation', () => {

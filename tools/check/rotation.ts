@@ -3,11 +3,11 @@
  * repeated run of a commit runs the same tests, and a series of commits runs all of them.
  *
  * A part is one test file and a few seeds. It must take at most five minutes on two busy cores, so that CI stays well
- * within its hour. Split a file that takes longer, or list it in `OUTSIDE_ROTATION`.
+ * within its hour. Split a file that takes longer, or list it in `FILES_OUTSIDE_ROTATION`.
  */
 
 /** The deep files that only `--deep` runs, with the reason for each. */
-export const OUTSIDE_ROTATION: ReadonlyMap<string, string> = new Map([
+export const FILES_OUTSIDE_ROTATION: ReadonlyMap<string, string> = new Map([
   [
     'packages/server/test/clients/job-queues.deep.test.ts',
     'Five queues process 10,000 jobs each, which takes too long. The long tier has the same test with fewer jobs.',
@@ -17,7 +17,7 @@ export const OUTSIDE_ROTATION: ReadonlyMap<string, string> = new Map([
     'It asserts latencies in real time while eight processes compete, so it needs a quiet machine.',
   ],
   [
-    'packages/cli/test/heat/hot.deep.test.ts',
+    'packages/cli/test/hot-keys/hot.deep.test.ts',
     'It must sustain a rate of requests without a single timeout, so it needs a quiet machine.',
   ],
 ]);
@@ -43,8 +43,8 @@ export class InvalidPart extends Error {
   }
 }
 
-export function partsOf({ files, seeds }: DeepTests): readonly DeepTests[] {
-  const rotating = files.filter((file) => !OUTSIDE_ROTATION.has(file)).toSorted();
+export function splitIntoParts({ files, seeds }: DeepTests): readonly DeepTests[] {
+  const rotating = files.filter((file) => !FILES_OUTSIDE_ROTATION.has(file)).toSorted();
   const firstSeed = (index: number): number => seeds.first + Math.floor((index * seeds.count) / rotating.length);
   return rotating.map((file, index) => ({
     files: [file],

@@ -1,11 +1,11 @@
 /**
  * Runs the steps of `npm test` in parallel, with a fixed number of slots ("lanes"). A step starts as soon as a slot is
- * free and its prerequisites have passed. A step with `runsAlone` occupies all slots. If a prerequisite fails, the step
- * is not run and counts as failed.
+ * free and its prerequisites have passed. A step with `isExclusive` occupies all slots. If a prerequisite fails, the
+ * step is not run and counts as failed.
  */
 import type { Step, StepResult } from './step.ts';
 
-export interface Finished {
+export interface FinishedStep {
   readonly step: Step;
   readonly result: StepResult;
   readonly seconds: number;
@@ -15,12 +15,12 @@ export interface ScheduleOptions {
   readonly lanes: number;
   /** Returns the time of a monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
-  readonly onFinished: (finished: Finished) => void;
+  readonly onFinished: (finished: FinishedStep) => void;
 }
 
-export async function schedule(steps: readonly Step[], options: ScheduleOptions): Promise<readonly Finished[]> {
+export async function schedule(steps: readonly Step[], options: ScheduleOptions): Promise<readonly FinishedStep[]> {
   const waiting = [...steps];
-  const finished: Finished[] = [];
+  const finished: FinishedStep[] = [];
   const verdicts = new Map<string, boolean>();
   const present = new Set(steps.map((step) => step.name));
 
@@ -33,7 +33,7 @@ export async function schedule(steps: readonly Step[], options: ScheduleOptions)
   const active = new Map<Promise<void>, Step>();
   const mayStart = (step: Step): boolean =>
     step.needs.every((need) => !present.has(need) || verdicts.has(need)) &&
-    [...active.values()].every((other) => other.runsAlone !== true && step.runsAlone !== true);
+    [...active.values()].every((other) => other.isExclusive !== true && step.isExclusive !== true);
   const takeReady = (): Step | undefined => {
     const at = waiting.findIndex(mayStart);
     return at < 0 ? undefined : waiting.splice(at, 1)[0];

@@ -1,12 +1,12 @@
 /** One step of `npm test`, and the selection of steps. */
-import type { Tally } from './tally.ts';
+import type { TestCounts } from './tally.ts';
 
 export interface StepResult {
   readonly ok: boolean;
   /** The step's output. It is printed if the step failed, or with `--verbose`. */
   readonly output: string;
   /** The test counts. Present only for steps that run tests. */
-  readonly tally?: Tally;
+  readonly tally?: TestCounts;
 }
 
 /**
@@ -29,17 +29,17 @@ export interface Step {
   /** The duration tier, which determines the test runs that include this step. Default: `short`. */
   readonly tier?: Tier;
   /** If true, no other step runs at the same time. */
-  readonly runsAlone?: boolean;
+  readonly isExclusive?: boolean;
   run(): Promise<StepResult>;
 }
 
 /** The steps of this tier and of the quicker ones. */
-export function upToTier(all: readonly Step[], last: Tier): readonly Step[] {
+export function stepsUpToTier(all: readonly Step[], last: Tier): readonly Step[] {
   return all.filter(({ tier = 'short' }) => TIERS.indexOf(tier) <= TIERS.indexOf(last));
 }
 
 /** Returns the named steps and their prerequisites, in the order of `all`. Throws if a name matches no step. */
-export function select(all: readonly Step[], names: readonly string[]): readonly Step[] {
+export function selectSteps(all: readonly Step[], names: readonly string[]): readonly Step[] {
   const chosen = new Set<string>();
   const add = (step: Step): void => {
     if (chosen.has(step.name)) return;

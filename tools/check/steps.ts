@@ -20,7 +20,7 @@ const stepLimitMs = 3_600_000;
  * The test file that must not run in parallel with others. It runs five nodes under load, and their requests would time
  * out if they had to share the CPUs.
  */
-const ALONE = 'packages/cli/test/autoscale/demo.long.test.ts';
+const EXCLUSIVE_TEST_FILE = 'packages/cli/test/autoscale/demo.long.test.ts';
 
 const DEEP_SEEDS: SeedRange = { first: 16, count: 55 };
 
@@ -48,7 +48,11 @@ const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
     '--no-config-hints',
   ]),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
-  alone(long(tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([ALONE])))),
+  exclusive(
+    long(
+      tests('long:alone', 'the demonstration of autoscaling', ['build'], () => inOwnProcesses([EXCLUSIVE_TEST_FILE])),
+    ),
+  ),
 ];
 
 export function deepTier(): DeepTests {
@@ -56,11 +60,11 @@ export function deepTier(): DeepTests {
 }
 
 /** Returns all steps. Those of the deep tier run the given files and seeds. */
-export function stepsWith({ files, seeds: range }: DeepTests): readonly Step[] {
+export function allSteps({ files, seeds: range }: DeepTests): readonly Step[] {
   return [
     ...STEPS_OF_EVERY_CI_RUN,
     deep(seeds('deep:sim', range)),
-    alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => inOwnProcesses(files)))),
+    exclusive(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => inOwnProcesses(files)))),
   ];
 }
 
@@ -72,8 +76,8 @@ function deep(step: Step): Step {
   return { ...step, tier: 'deep' };
 }
 
-function alone(step: Step): Step {
-  return { ...step, runsAlone: true };
+function exclusive(step: Step): Step {
+  return { ...step, isExclusive: true };
 }
 
 function command(name: string, about: string, file: string, args: readonly string[]): Step {
@@ -112,7 +116,9 @@ function pureTests(tier: Tier): TestGroup {
  * long test's time.
  */
 function shellTests(tier: Tier): TestGroup {
-  return inOwnProcesses(shellFiles(tier).filter((file) => (tier === 'short' ? needsOwnProcess(file) : file !== ALONE)));
+  return inOwnProcesses(
+    shellFiles(tier).filter((file) => (tier === 'short' ? needsOwnProcess(file) : file !== EXCLUSIVE_TEST_FILE)),
+  );
 }
 
 function innerTests(): TestGroup {

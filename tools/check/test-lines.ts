@@ -1,5 +1,5 @@
 /** The format that `reporter.ts` writes and `test-run.ts` reads: one JSON object per line. */
-import { emptyTally, sum, type Tally } from './tally.ts';
+import { emptyTestCounts, addTestCounts, type TestCounts } from './tally.ts';
 
 export type TestLine =
   | { readonly kind: 'pass'; readonly name: string; readonly file: string; readonly ms?: number }
@@ -7,7 +7,7 @@ export type TestLine =
   | { readonly kind: 'fail'; readonly name: string; readonly file: string; readonly error: string };
 
 export interface TestReport {
-  readonly tally: Tally;
+  readonly tally: TestCounts;
   /** Every failing test with its error, ready to print. */
   readonly failures: string;
   /** The files whose tests took longest, ready to print. */
@@ -18,22 +18,22 @@ export interface TestReport {
 const SLOWEST = 40;
 
 export function readTestLines(text: string): TestReport {
-  let tally = emptyTally;
+  let tally = emptyTestCounts;
   const failures: string[] = [];
-  const took = new Map<string, number>();
+  const durationsMs = new Map<string, number>();
   for (const row of text.split('\n')) {
     if (row === '') continue;
     const line = JSON.parse(row) as TestLine;
-    tally = sum(tally, tallyOf(line));
-    if (line.kind === 'pass') took.set(line.file, (took.get(line.file) ?? 0) + (line.ms ?? 0));
+    tally = addTestCounts(tally, tallyOf(line));
+    if (line.kind === 'pass') durationsMs.set(line.file, (durationsMs.get(line.file) ?? 0) + (line.ms ?? 0));
     if (line.kind === 'fail') failures.push(`FAIL ${line.file}: ${line.name}\n${indent(line.error)}`);
   }
-  const slowest = [...took].sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
+  const slowest = [...durationsMs].sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
   const times = slowest.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}\n`).join('');
   return { tally, failures: failures.join('\n'), slowest: times };
 }
 
-function tallyOf(line: TestLine): Tally {
+function tallyOf(line: TestLine): TestCounts {
   switch (line.kind) {
     case 'pass':
       return { passed: 1, failed: 0, skipped: [] };

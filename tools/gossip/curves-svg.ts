@@ -24,10 +24,9 @@ export function curvesSvg(sizes: readonly number[], charts: readonly Chart[]): s
 
 function chartLines(sizes: readonly number[], { title, curves }: Chart): string[] {
   const { left, right, top, bottom } = PLOT;
-  const [least, most] = [Math.log(Math.min(...sizes)), Math.log(Math.max(...sizes))];
+  const [min, max] = [Math.log(Math.min(...sizes)), Math.log(Math.max(...sizes))];
   const step = Math.ceil(Math.max(1, ...Object.values(curves).flat()) / GRID_LINES);
-  const x = (size: number): number =>
-    Math.round(left + ((right - left) * (Math.log(size) - least)) / (most - least || 1));
+  const x = (size: number): number => Math.round(left + ((right - left) * (Math.log(size) - min)) / (max - min || 1));
   const y = (value: number): number => Math.round(bottom - ((bottom - top) * value) / (step * GRID_LINES));
   const grid = Array.from({ length: GRID_LINES + 1 }, (_, line) => line * step).flatMap((value) => [
     `<path d="M${left} ${y(value)}H${right}" stroke="#ddd"/>`,

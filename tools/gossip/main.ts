@@ -52,7 +52,7 @@ const rows = sizes.map((nodes) => {
     `${thousands(crash.firstMs)} s`,
     crash.rounds.toFixed(1),
     ...alarms.map(({ suspected, down }) => `${suspected} / ${down}`),
-    `${thousands(mass.allMs)} s, ${thousands(mass.mostBytesPerSecond)} kB/s, ${mass.mostMessagesPerSecond.toFixed(0)}/s`,
+    `${thousands(mass.allMs)} s, ${thousands(mass.maxBytesPerSecond)} kB/s, ${mass.maxMessagesPerSecond.toFixed(0)}/s`,
   ]);
   if (mass.falselyDown > 0 || alarms.some(({ down }) => down > 0)) {
     process.stderr.write(`at ${nodes} nodes a running member was marked down\n`);
@@ -75,7 +75,7 @@ if (values.write) {
       title: 'kB a second that a node sends',
       curves: {
         'at rest': rows.map(({ crash }) => crash.bytesPerSecond / 1000),
-        'a quarter dies': rows.map(({ mass }) => mass.mostBytesPerSecond / 1000),
+        'a quarter dies': rows.map(({ mass }) => mass.maxBytesPerSecond / 1000),
       },
     },
   ]);

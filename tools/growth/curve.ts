@@ -2,7 +2,7 @@
  * Grows a standalone node to three and then nine members and shrinks it to three, with a steady period between changes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import type { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import type { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 const STEADY_MS = 10_000;
@@ -17,7 +17,7 @@ export interface Phase {
 
 /** Grows and then shrinks the ring while `load` runs. Calls `told` at the end of each phase. */
 export async function growAndShrink(
-  ring: ChangingRing,
+  ring: ResizableRing,
   load: CheckedLoad,
   told: (phase: Phase) => void,
 ): Promise<void> {
@@ -39,7 +39,7 @@ export async function growAndShrink(
     // client retries a request only once. Without this, both attempts could go to nodes that have already stopped.
     for (const node of leaving) ring.forget(node);
     await ring.run('torc moves --wait');
-    for (const node of leaving) await ring.left(node);
+    for (const node of leaving) await ring.waitUntilRemoved(node);
   };
   await phase('1');
   await phase('1 to 3', () => growTo(3));

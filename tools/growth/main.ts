@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { SimRandom } from '@torc/sim/random';
-import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
-import { freshSeed, wholeNumber } from '../sim/whole-number.ts';
+import { freshSeed, parseIntegerOption } from '../sim/numeric-options.ts';
 import { growAndShrink, type Phase } from './curve.ts';
 import { curveSvg } from './curve-svg.ts';
-import { ManyChanges } from './many-changes.ts';
+import { MembershipChurn } from './membership-churn.ts';
 
 const help = `npm run growth -- changes [--count N] [--seed N]
     make N additions, removals, replacements and weight changes (default: 50), with a kill -9 during every third
@@ -35,16 +35,16 @@ function figures(load: CheckedLoad, from: number, to: number): string {
   return `${Math.round(times.length / Math.max(1, to - from))} requests/s, p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`;
 }
 
-async function changes(ring: ChangingRing, load: CheckedLoad, count: number, seed: number): Promise<void> {
+async function changes(ring: ResizableRing, load: CheckedLoad, count: number, seed: number): Promise<void> {
   say(`seed ${seed}`);
-  const many = new ManyChanges(ring, new SimRandom(seed));
+  const many = new MembershipChurn(ring, new SimRandom(seed));
   for (let number = 1; number <= count; number += 1) {
     const line = await many.make(number);
     say(`${Math.round((performance.now() - load.beganMs) / 1000)} s: ${line}`);
   }
 }
 
-async function curve(ring: ChangingRing, load: CheckedLoad, svg: string | undefined): Promise<void> {
+async function curve(ring: ResizableRing, load: CheckedLoad, svg: string | undefined): Promise<void> {
   const phases: Phase[] = [];
   await growAndShrink(ring, load, (phase) => phases.push(phase));
   await load.stop();
@@ -63,15 +63,15 @@ async function main(): Promise<number> {
   }
   const isCurve = positionals.join() === 'curve';
   if (!isCurve && positionals.join() !== 'changes') refuse('expected a subcommand: changes or curve');
-  const count = wholeNumber('count', values.count, 50, 1);
-  const seed = wholeNumber('seed', values.seed, freshSeed());
-  await using ring = new ChangingRing();
-  await (isCurve ? ring.lone() : ring.found(4));
+  const count = parseIntegerOption('count', values.count, 50, 1);
+  const seed = parseIntegerOption('seed', values.seed, freshSeed());
+  await using ring = new ResizableRing();
+  await (isCurve ? ring.startStandalone() : ring.bootstrap(4));
   const load = new CheckedLoad({ ports: () => ring.ports, clients: 16, thinkMs: isCurve ? 0 : 10, valueBytes: 256 });
   try {
     await (isCurve ? curve(ring, load, values.svg) : changes(ring, load, count, seed));
     await load.check();
-    await ring.holds(load.keys);
+    await ring.waitForKeyCount(load.keys);
     await ring.run('torc converge --wait && torc verify');
   } catch (error) {
     load.violations.push(

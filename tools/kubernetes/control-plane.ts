@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { issue, makeAuthority } from '@torc/server/tls/authority';
+import { issueCertificate, createAuthority } from '@torc/server/tls/authority';
 import { until } from '@torc/testkit/until';
 
 export const NAMESPACE = 'shop';
@@ -120,8 +120,13 @@ export class ControlPlane {
 
   async #writeCredentials(): Promise<void> {
     const endsMs = Date.now() + DAY_MS;
-    const authority = await makeAuthority(endsMs);
-    const api = await issue(authority, { role: 'node', name: 'api', hosts: ['127.0.0.1', API_HOST], endsMs });
+    const authority = await createAuthority(endsMs);
+    const api = await issueCertificate(authority, {
+      role: 'node',
+      name: 'api',
+      hosts: ['127.0.0.1', API_HOST],
+      endsMs,
+    });
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const kubeconfig = {
       apiVersion: 'v1',

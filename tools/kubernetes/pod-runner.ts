@@ -15,7 +15,7 @@ import { root } from '../root.ts';
 import { type ControlPlane, NAMESPACE } from './control-plane.ts';
 import { type Container, type Metadata, type Pod, podAddress, type Probe, type Volume } from './pod.ts';
 
-export const TORC: readonly string[] = ['--conditions=torc-src', join(root, 'packages/cli/src/main.ts')];
+export const TORC_NODE_ARGS: readonly string[] = ['--conditions=torc-src', join(root, 'packages/cli/src/main.ts')];
 
 const RESTART_MS = 10_000;
 const PROBE_MS = 5000;
@@ -114,7 +114,7 @@ export class PodRunner {
     }
     this.#startedMs = performance.now();
     this.#hasStarted = false;
-    this.#process = this.#spawn([...TORC, 'start']);
+    this.#process = this.#spawn([...TORC_NODE_ARGS, 'start']);
   }
 
   async #filesOf({ persistentVolumeClaim, secret, configMap }: Volume): Promise<Files> {

@@ -12,14 +12,14 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import type { Store } from '@torc/client/api/store';
 import { connectWith } from '@torc/client/connect';
-import { MACHINE } from '@torc/client/socket';
-import { issue, makeAuthority } from '@torc/server/tls/authority';
+import { NODE_JS_PLATFORM } from '@torc/client/socket';
+import { issueCertificate, createAuthority } from '@torc/server/tls/authority';
 import { until } from '@torc/testkit/until';
 import { root } from '../root.ts';
 import { API_HOST, ControlPlane, NAMESPACE } from './control-plane.ts';
 import { Kubelet } from './kubelet.ts';
 import { type Pod, podAddress } from './pod.ts';
-import { TORC } from './pod-runner.ts';
+import { TORC_NODE_ARGS } from './pod-runner.ts';
 
 const MANIFEST = join(root, 'packaging/kubernetes/torc.yaml');
 const PODS = ['torc-0', 'torc-1', 'torc-2', 'torc-3', 'torc-4'];
@@ -151,7 +151,7 @@ async function writeAll(value: string): Promise<void> {
 
 async function withStore(work: (store: Store) => Promise<void>): Promise<void> {
   const tls = { ca: readFileSync(join(folder, 'ring.crt'), 'utf8') };
-  const store = await connectWith(MACHINE, {
+  const store = await connectWith(NODE_JS_PLATFORM, {
     nodes: [`${hostOf('torc-1')}:7379`],
     user: 'admin',
     password: 'sesame',
@@ -166,7 +166,7 @@ async function withStore(work: (store: Store) => Promise<void>): Promise<void> {
 }
 
 async function torc(...words: readonly string[]): Promise<string> {
-  const args = [...TORC, ...words, '--host', hostOf('torc-1'), '--user', 'admin', '--tls-ca', 'ring.crt'];
+  const args = [...TORC_NODE_ARGS, ...words, '--host', hostOf('torc-1'), '--user', 'admin', '--tls-ca', 'ring.crt'];
   const options = { cwd: folder, env: { TORC_PASSWORD: 'sesame' }, timeout: LIMIT_MS };
   return (await promisify(execFile)(process.execPath, args, options)).stdout;
 }
@@ -202,13 +202,13 @@ function publishNames(): void {
 
 async function createSecret(): Promise<void> {
   const endsMs = Date.now() + 365 * 86_400_000;
-  const authority = await makeAuthority(endsMs);
+  const authority = await createAuthority(endsMs);
   const stringData: Record<string, string> = {
     'ca.crt': authority.cert,
     'users.acl': 'user default off\nuser admin on >sesame ~* +@all\n',
   };
   for (const name of PODS) {
-    const { cert, key } = await issue(authority, { role: 'node', name, hosts: [hostOf(name)], endsMs });
+    const { cert, key } = await issueCertificate(authority, { role: 'node', name, hosts: [hostOf(name)], endsMs });
     Object.assign(stringData, { [`${name}.crt`]: cert, [`${name}.key`]: key });
   }
   writeFileSync(join(folder, 'ring.crt'), authority.cert);

@@ -10,12 +10,12 @@ export function packageName(layer: string): string {
  * Returns the layers that a package's tests may import: the package, its transitive imports, its `testsMay`, and
  * testkit.
  */
-export function testImports(layer: Layer): readonly string[] {
-  return [...new Set([layer.name, ...layer.imports, ...below(layer), ...layer.testsMay, 'testkit'])];
+export function allowedTestImports(layer: Layer): readonly string[] {
+  return [...new Set([layer.name, ...layer.imports, ...transitiveImportsOf(layer), ...layer.testsMay, 'testkit'])];
 }
 
 /** Returns the layers that a package imports, directly or indirectly. */
-export function below(layer: Layer): readonly string[] {
+export function transitiveImportsOf(layer: Layer): readonly string[] {
   const reached = new Set<string>();
   const visit = (name: string): void => {
     if (reached.has(name)) return;

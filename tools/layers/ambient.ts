@@ -6,7 +6,7 @@
  * list. This list catches the remaining uses: globals that TypeScript's standard library declares, such as `Date`, and
  * uses that are hidden by a type assertion.
  */
-export const ambientGlobals: readonly string[] = [
+export const forbiddenGlobals: readonly string[] = [
   'Date',
   'globalThis',
   'WeakRef',
@@ -32,4 +32,4 @@ export const ambientGlobals: readonly string[] = [
 ];
 
 /** Properties that pure (I/O-free) packages may not use, although the rest of the global object is allowed. */
-export const ambientMembers: readonly (readonly [object: string, property: string])[] = [['Math', 'random']];
+export const forbiddenGlobalMembers: readonly (readonly [object: string, property: string])[] = [['Math', 'random']];

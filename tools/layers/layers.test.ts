@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { SourceFile } from '../tidy/rule.ts';
 import { diagram, emptyDocument, withDiagram } from './diagram.ts';
-import { layering } from './rule.ts';
+import { layeringRule } from './rule.ts';
 
 interface Package {
   readonly name: string;
@@ -35,7 +35,7 @@ function checkout(...packages: readonly Package[]): readonly SourceFile[] {
 }
 
 function messages(...packages: readonly Package[]): readonly string[] {
-  return layering.check(checkout(...packages)).map(({ message }) => message);
+  return layeringRule.check(checkout(...packages)).map(({ message }) => message);
 }
 
 const base: Package = { name: 'base' };
@@ -110,7 +110,7 @@ describe('the layering rule reports', () => {
 
   it('a tool that imports from a test folder', () => {
     const tool = { path: 'tools/a.ts', text: "import '../packages/base/test/a.ts';" };
-    assert.match(layering.check([...checkout(base), tool])[0]?.message ?? '', /another package's test folder/);
+    assert.match(layeringRule.check([...checkout(base), tool])[0]?.message ?? '', /another package's test folder/);
   });
 
   it('a missing or unused dependency in package.json', () => {
@@ -129,8 +129,8 @@ describe('the layering rule reports', () => {
 
   it('a wrong package name, and an outdated diagram in ARCHITECTURE.md', () => {
     const files = checkout(base).map((file) => (file.path.endsWith('.json') ? { ...file, text: '{}' } : file));
-    assert.match(layering.check(files)[0]?.message ?? '', /the package name must be/);
-    const stale = layering.check([{ path: 'ARCHITECTURE.md', text: emptyDocument }]).map(({ path }) => path);
+    assert.match(layeringRule.check(files)[0]?.message ?? '', /the package name must be/);
+    const stale = layeringRule.check([{ path: 'ARCHITECTURE.md', text: emptyDocument }]).map(({ path }) => path);
     assert.deepEqual(stale, ['ARCHITECTURE.md']);
   });
 });

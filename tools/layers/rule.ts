@@ -6,11 +6,11 @@ import { importsOf, resolveImport } from '../source/imports.ts';
 import { tokenize } from '../source/tokens.ts';
 import type { Finding, Rule, SourceFile } from '../tidy/rule.ts';
 import { isTypeScript } from '../tidy/scope.ts';
-import { layerNamed, packageName, testImports } from './allowed.ts';
-import { checkCircles } from './circles.ts';
+import { layerNamed, packageName, allowedTestImports } from './allowed.ts';
+import { checkFolderCycles } from './folder-cycles.ts';
 import { diagram, withDiagram } from './diagram.ts';
-import { checkFileCircles } from './file-circles.ts';
-import { layers, toleratedCircles, type Layer } from './table.ts';
+import { checkFileCycles } from './file-cycles.ts';
+import { layers, toleratedCycles, type Layer } from './table.ts';
 
 const tablePath = 'tools/layers/table.ts';
 
@@ -20,7 +20,7 @@ interface Manifest {
   readonly references?: readonly { readonly path: string }[];
 }
 
-export const layering: Rule = {
+export const layeringRule: Rule = {
   name: 'layers',
   advice: false,
   check: (files) => {
@@ -35,8 +35,8 @@ export const layering: Rule = {
       }),
       ...files.filter((file) => isTypeScript(file)).flatMap((file) => checkForeignTests(file)),
       ...checkOrder(),
-      ...checkCircles(files, toleratedCircles),
-      ...checkFileCircles(files),
+      ...checkFolderCycles(files, toleratedCycles),
+      ...checkFileCycles(files),
       ...checkDiagram(byPath.get('ARCHITECTURE.md'), present),
     ];
   },
@@ -53,7 +53,7 @@ function checkImports(layer: Layer, files: readonly SourceFile[]): readonly Find
     .filter((file) => isTypeScript(file) && file.path.startsWith(folder))
     .flatMap((file) => {
       const inSource = file.path.startsWith(`${folder}src/`);
-      const may = inSource ? layer.imports : testImports(layer);
+      const may = inSource ? layer.imports : allowedTestImports(layer);
       return importsOf(tokenize(file.text)).flatMap(({ specifier, line }) => {
         const message = sinOf(layer, file.path, specifier, may, inSource);
         return message === undefined ? [] : [{ path: file.path, line, message }];

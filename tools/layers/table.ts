@@ -162,7 +162,7 @@ export type FolderPair = readonly [string, string];
  * The pairs of folders under `packages` that are exempt from the ban on import cycles (`folder-cycles.ts`). At
  * most six pairs may be listed.
  */
-export const toleratedCircles: readonly FolderPair[] = [
+export const toleratedCycles: readonly FolderPair[] = [
   // These folders depend on each other: peer connections need the topology to find the peers, and the topology is
   // distributed over those connections.
   ['node/src/membership', 'node/src/peers'],

@@ -10,7 +10,7 @@ import { assetsOf, bundleOptions } from '@torc/dashboard/bundle';
 import { buildSync } from 'esbuild';
 import { binFolder, root } from '../root.ts';
 import { filesUnder } from '../source/files.ts';
-import { torcNames, type Manifest } from './manifest.ts';
+import { torcDependenciesOf, type Manifest } from './manifest.ts';
 
 export function build(): void {
   execFileSync(join(binFolder, 'tsc'), ['-b'], { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] });
@@ -19,18 +19,18 @@ export function build(): void {
 /** Empties `folder`, and copies each package into a subfolder. Programs import `torc/library.js`. */
 export function assemble(folder: string): void {
   rmSync(folder, { recursive: true, force: true });
-  for (const { name } of packagesInside()) copyBuilt(name.replace('@torc/', ''), folder);
+  for (const { name } of bundledPackages()) copyBuilt(name.replace('@torc/', ''), folder);
   embedPage(join(folder, 'dashboard'));
 }
 
 /** `torc` and every @torc package that it needs. */
-export function packagesInside(): readonly Manifest[] {
+export function bundledPackages(): readonly Manifest[] {
   const reached = new Map<string, Manifest>();
   const visit = (name: string): void => {
     if (reached.has(name)) return;
     const manifest = readManifest(`packages/${name.replace('@torc/', '')}`);
     reached.set(name, manifest);
-    for (const next of torcNames(manifest)) visit(next);
+    for (const next of torcDependenciesOf(manifest)) visit(next);
   };
   visit('torc');
   return [...reached.values()];
@@ -64,7 +64,7 @@ function copyBuilt(name: string, folder: string): void {
 
 /**
  * Rewrites the `@torc/...` imports of the file at `path` to relative paths. For example, in `cli/commands/get.js`,
- * `'@torc/base/record/fate'` becomes `'../../base/record/fate.js'`.
+ * `'@torc/base/record/visibility'` becomes `'../../base/record/fate.js'`.
  */
 export function withRelativeImports(text: string, path: string): string {
   return text.replaceAll(/(['"])@torc\/([a-z]+\/[^'"]+)\1/g, (_, quote: string, module: string) => {

@@ -1,8 +1,8 @@
 /** Tests the package.json of the packed `torc`: its dependencies, and the fields that must be removed. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { packagesInside, readManifest, withRelativeImports } from './assemble.ts';
-import { neededFromNpm, packedManifest, type Manifest } from './manifest.ts';
+import { bundledPackages, readManifest, withRelativeImports } from './assemble.ts';
+import { npmDependenciesOf, packedManifest, type Manifest } from './manifest.ts';
 
 const cli: Manifest = {
   name: '@torc/cli',
@@ -11,13 +11,13 @@ const cli: Manifest = {
 };
 
 it('the published package depends on exactly the npm dependencies of its bundled packages', () => {
-  assert.deepEqual(neededFromNpm([cli]), { commander: '^14.0.0' });
-  assert.deepEqual(readManifest('.').dependencies, neededFromNpm(packagesInside()));
+  assert.deepEqual(npmDependenciesOf([cli]), { commander: '^14.0.0' });
+  assert.deepEqual(readManifest('.').dependencies, npmDependenciesOf(bundledPackages()));
 });
 
 it('conflicting version ranges of one dependency are rejected', () => {
   const other: Manifest = { name: '@torc/server', version: '1.2.3', dependencies: { commander: '^13.0.0' } };
-  assert.throws(() => neededFromNpm([cli, other]), /use the same range/);
+  assert.throws(() => npmDependenciesOf([cli, other]), /use the same range/);
 });
 
 it('the published package.json exports only built files, and omits development fields', () => {
@@ -30,7 +30,7 @@ it('the published package.json exports only built files, and omits development f
 });
 
 it('imports between bundled packages are rewritten to relative paths', () => {
-  const text = `import '@torc/cli/main';\nimport { a } from "@torc/base/record/fate";\nimport x from 'pino';\n`;
+  const text = `import '@torc/cli/main';\nimport { a } from "@torc/base/record/visibility";\nimport x from 'pino';\n`;
   assert.equal(
     withRelativeImports(text, 'cli/commands/get.js'),
     `import '../main.js';\nimport { a } from "../../base/record/fate.js";\nimport x from 'pino';\n`,

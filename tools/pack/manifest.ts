@@ -1,10 +1,10 @@
 /** Derives the package.json of the packed `torc`, including its dependencies, from that of the checkout. */
-export type Conditions = string | { readonly [condition: string]: Conditions };
+export type ExportConditions = string | { readonly [condition: string]: ExportConditions };
 
 export interface Manifest {
   readonly name: string;
   readonly version: string;
-  readonly exports?: { readonly [path: string]: Conditions };
+  readonly exports?: { readonly [path: string]: ExportConditions };
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
@@ -19,12 +19,12 @@ const OF_THE_CHECKOUT: readonly string[] = [
 ];
 
 /** The @torc packages that a manifest depends on. */
-export function torcNames(manifest: Manifest): readonly string[] {
+export function torcDependenciesOf(manifest: Manifest): readonly string[] {
   return Object.keys(manifest.dependencies ?? {}).filter((name) => name.startsWith('@torc/'));
 }
 
 /** Returns the npm dependencies of the bundled @torc packages, which the published package has to declare. */
-export function neededFromNpm(inside: readonly Manifest[]): Readonly<Record<string, string>> {
+export function npmDependenciesOf(inside: readonly Manifest[]): Readonly<Record<string, string>> {
   const needed = new Map<string, string>();
   for (const manifest of inside) {
     for (const [name, range] of Object.entries(manifest.dependencies ?? {})) {
@@ -51,7 +51,7 @@ export function packedManifest(checkout: Manifest): Manifest {
   return { ...(Object.fromEntries(kept) as unknown as Manifest), exports };
 }
 
-function builtOnly(conditions: Conditions): Conditions {
+function builtOnly(conditions: ExportConditions): ExportConditions {
   if (typeof conditions === 'string') return conditions;
   return Object.fromEntries(
     Object.entries(conditions)

@@ -3,9 +3,9 @@
  * trace hash. It also says if the run had too little activity to be a meaningful test.
  */
 import process from 'node:process';
-import type { SeedRun } from '@torc/sim/cluster/seed-run';
+import type { SeedResult } from '@torc/sim/cluster/seed-run';
 
-export function reportSeed(run: SeedRun): void {
+export function reportSeed(run: SeedResult): void {
   const { seed, violations, lacks, isTwice, nodes, dcs, partitions, operations, contended, faults, virtualMs } = run;
   for (const violation of violations) process.stdout.write(`seed ${seed}: ${violation}\n`);
   const { applied, rejected, unknown, silent } = operations;

@@ -4,10 +4,10 @@
  */
 import process from 'node:process';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { LeaderRun } from '@torc/sim/replication/leader-run';
-import { drawnRing } from '@torc/sim/replication/rings';
+import { ReplicationRun } from '@torc/sim/replication/replication-run';
+import { runOptionsForSeed } from '@torc/sim/replication/run-options';
 
-export interface LeaderSeeds {
+export interface ReplicationSimOptions {
   readonly first: number;
   /** Whether to run another seed after `done` seeds. */
   readonly goesOn: (done: number) => boolean;
@@ -16,14 +16,19 @@ export interface LeaderSeeds {
 }
 
 /** Returns true if no seed had a violation. */
-export function runLeaders({ first, goesOn, planted, verbose }: LeaderSeeds): boolean {
+export function runReplicationSim({ first, goesOn, planted, verbose }: ReplicationSimOptions): boolean {
   const counts = new Map<string, number>();
   const trace = verbose ? (line: string): boolean => process.stdout.write(`${line}\n`) : undefined;
   let done = 0;
   let failed = 0;
   for (; goesOn(done); done += 1) {
     const seed = first + done;
-    const run = new LeaderRun({ seed, ...drawnRing(seed), planted, ...(trace === undefined ? {} : { trace }) });
+    const run = new ReplicationRun({
+      seed,
+      ...runOptionsForSeed(seed),
+      planted,
+      ...(trace === undefined ? {} : { trace }),
+    });
     const { violations, counts: reached } = run.run();
     for (const [name, count] of reached) counts.set(name, (counts.get(name) ?? 0) + count);
     if (violations.length > 0) failed += 1;

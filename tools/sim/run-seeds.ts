@@ -6,7 +6,7 @@ import process from 'node:process';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterPlan } from '@torc/sim/cluster/plan';
 import { RunTotals } from '@torc/sim/cluster/run-totals';
-import { runSeed, type SeedRun } from '@torc/sim/cluster/seed-run';
+import { runSeed, type SeedResult } from '@torc/sim/cluster/seed-run';
 import { reportSeed } from './report.ts';
 import { SeedPool } from './seed-pool.ts';
 
@@ -19,7 +19,7 @@ export interface SeedsOptions {
 
 export async function runSeeds({ jobs, planted, verbose, next }: SeedsOptions): Promise<RunTotals> {
   const totals = new RunTotals();
-  const onRun = (run: SeedRun): void => {
+  const onRun = (run: SeedResult): void => {
     totals.add(run);
     reportSeed(run);
   };

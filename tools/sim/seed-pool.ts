@@ -6,7 +6,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterPlan } from '@torc/sim/cluster/plan';
-import { brokenRun, type SeedRun } from '@torc/sim/cluster/seed-run';
+import { resultForException, type SeedResult } from '@torc/sim/cluster/seed-run';
 import { root } from '../root.ts';
 
 /** The message that asks a worker process to simulate one plan, with the given deliberate bugs enabled. */
@@ -20,7 +20,7 @@ export interface SeedPoolOptions {
   readonly planted: readonly PlantedBug[];
   /** Returns the plan of the next simulation to run, or `undefined` if there are no more. */
   next(): ClusterPlan | undefined;
-  onRun(run: SeedRun): void;
+  onRun(run: SeedResult): void;
 }
 
 /**
@@ -57,7 +57,7 @@ export class SeedPool {
       worker ??= this.#startWorker();
       const run = await runIn(worker, { plan, planted: this.#options.planted });
       if (this.#isStopped) return;
-      this.#options.onRun(typeof run === 'string' ? brokenRun(plan, run) : run);
+      this.#options.onRun(typeof run === 'string' ? resultForException(plan, run) : run);
       if (typeof run === 'string') worker = undefined;
     }
     worker?.disconnect();
@@ -76,7 +76,7 @@ export class SeedPool {
 }
 
 /** Resolves to the run's result, or to a description of how the worker died. */
-function runIn(worker: ChildProcess, task: PoolTask): Promise<SeedRun | string> {
+function runIn(worker: ChildProcess, task: PoolTask): Promise<SeedResult | string> {
   return new Promise((resolve) => {
     const ended = (code: number | null, signal: NodeJS.Signals | null): void => {
       worker.off('message', told);
@@ -84,7 +84,7 @@ function runIn(worker: ChildProcess, task: PoolTask): Promise<SeedRun | string> 
     };
     const told = (run: unknown): void => {
       worker.off('exit', ended);
-      resolve(run as SeedRun);
+      resolve(run as SeedResult);
     };
     worker.once('exit', ended);
     worker.once('message', told);

@@ -31,7 +31,7 @@ export async function versionOf(program: Program): Promise<string> {
  * Starts the node, runs SET and GET, checks HTTP, sends SIGTERM and expects exit code 0. On failure, throws an error
  * with the node's output.
  */
-export async function serveOnce(program: Program): Promise<void> {
+export async function smokeTestServer(program: Program): Promise<void> {
   const data = await mkdtemp(join(tmpdir(), 'torc-smoke-'));
   const run = new Run(program, ['start', '--port', '0', '--http-port', '0', '--data', data]);
   try {

@@ -2,17 +2,17 @@
 import { join } from 'node:path';
 import { root } from '../root.ts';
 import type { StepResult } from '../check/step.ts';
-import { findMachineNode } from './machine-node.ts';
-import { serveOnce, versionOf, type Program } from './serve.ts';
+import { findSystemNodeJs } from './system-nodejs.ts';
+import { smokeTestServer, versionOf, type Program } from './serve.ts';
 
 export async function runSmoke(): Promise<StepResult> {
-  const machine = findMachineNode();
+  const machine = findSystemNodeJs();
   if (machine === undefined) {
     const skipped = ['smoke: the machine has no Node of its own on PATH (outside node_modules/.bin)'];
     return { ok: true, output: `${skipped[0]}\n`, tally: { passed: 0, failed: 0, skipped } };
   }
   const program: Program = [machine.path, join(root, 'packages', 'cli', 'dist', 'main.js')];
   const version = await versionOf(program);
-  await serveOnce(program);
+  await smokeTestServer(program);
   return { ok: true, output: `torc ${version} serves on Node ${machine.version}\n` };
 }

@@ -2,7 +2,7 @@
  * Exceptions to the advisory rules, each with its reason. An entry that no longer matches a finding is reported itself,
  * so the list cannot go stale.
  */
-export interface Allowed {
+export interface AllowListEntry {
   readonly rule: 'file-length' | 'function-length';
   readonly path: string;
   /** The name of the exempted function, or the word `file` if the whole file is exempt. */
@@ -11,7 +11,7 @@ export interface Allowed {
   readonly reason: string;
 }
 
-export const allowed: readonly Allowed[] = [
+export const allowList: readonly AllowListEntry[] = [
   {
     rule: 'file-length',
     path: 'packages/node/src/store/record-store.ts',

@@ -1,30 +1,30 @@
 /**
- * Tests each rule against violations (`sins`), which it must report, and similar valid code (`nearMisses`), which it
- * must accept. Without such a test, a rule that reports nothing might just be broken.
+ * Tests each rule against violations (`violations`), which it must report, and similar valid code (`nearMisses`), which
+ * it must accept. Without such a test, a rule that reports nothing might just be broken.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Rule, SourceFile } from './rule.ts';
-import { ambient } from './rules/ambient.ts';
-import { bareCatch } from './rules/bare-catch.ts';
-import { barrel } from './rules/barrel.ts';
+import { noImpureGlobalsRule } from './rules/ambient.ts';
+import { bareCatchRule } from './rules/bare-catch.ts';
+import { barrelFileRule } from './rules/barrel.ts';
 import { deadFile } from './rules/dead-file.ts';
 import { deadReference } from './rules/dead-reference.ts';
 import { fileLength } from './rules/file-length.ts';
 import { fileName } from './rules/file-name.ts';
 import { functionLength } from './rules/function-length.ts';
-import { header } from './rules/header.ts';
+import { headerCommentRule } from './rules/header.ts';
 import { lineWidth } from './rules/line-width.ts';
-import { silencedTest } from './rules/silenced-test.ts';
-import { typeEscape } from './rules/type-escape.ts';
-import { unfinished } from './rules/unfinished.ts';
+import { skippedTestRule } from './rules/silenced-test.ts';
+import { typeEscapeHatchRule } from './rules/type-escape.ts';
+import { todoCommentRule } from './rules/unfinished.ts';
 import { rules } from './run.ts';
 
 interface Case {
   readonly rule: Rule;
   /** The path under which the texts below are checked. */
   readonly path: string;
-  readonly sins: readonly string[];
+  readonly violations: readonly string[];
   readonly nearMisses: readonly string[];
   /** Other files of the checkout. */
   readonly around?: readonly SourceFile[];
@@ -36,9 +36,9 @@ const todo = ['TO', 'DO'].join('');
 
 const cases: readonly Case[] = [
   {
-    rule: ambient,
+    rule: noImpureGlobalsRule,
     path: pure,
-    sins: [
+    violations: [
       'const now = Date.now();',
       'const now = new Date();',
       'const r = Math.random();',
@@ -84,9 +84,9 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    rule: bareCatch,
+    rule: bareCatchRule,
     path: pure,
-    sins: [
+    violations: [
       'try { f(); } catch { g(); }',
       'try { f(); } catch (error) { g(error); }',
       'try { f(); } catch (error) { throw new Other(); }',
@@ -111,13 +111,13 @@ const cases: readonly Case[] = [
   {
     rule: fileLength,
     path: pure,
-    sins: [long(601)],
+    violations: [long(601)],
     nearMisses: [long(600)],
   },
   {
     rule: functionLength,
     path: pure,
-    sins: [
+    violations: [
       `function f() {\n${long(60)}}`,
       `export async function f<T>(a: { b: T }): Promise<{ c: T }> {\n${long(60)}}`,
       `class A {\n  #f(a: number): void {\n${long(60)}}\n}`,
@@ -135,7 +135,11 @@ const cases: readonly Case[] = [
     rule: deadFile,
     path: 'packages/cli/src/main.ts',
     around: [{ path: 'packages/base/src/hash.ts', text: 'export const a = 1;' }],
-    sins: ['const a = 1;', "// import './hash.ts'\nconst a = '@torc/base/hash';", "import '@torc/base/hash-two';"],
+    violations: [
+      'const a = 1;',
+      "// import './hash.ts'\nconst a = '@torc/base/hash';",
+      "import '@torc/base/hash-two';",
+    ],
     nearMisses: [
       "import { a } from '@torc/base/hash';",
       "import type { a } from '../../base/src/hash.ts';",
@@ -152,7 +156,7 @@ const cases: readonly Case[] = [
       { path: 'docs/formats/log.md', text: '## Header' },
       { path: 'docs/concepts/record.md', text: '' },
     ],
-    sins: [
+    violations: [
       'see `packages/base/src/record/gone.ts`',
       'see `packages/base/src/gone/`',
       'see `record/gone.ts`',
@@ -178,9 +182,9 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    rule: header,
+    rule: headerCommentRule,
     path: pure,
-    sins: [
+    violations: [
       'export const a = 1;',
       '// A line.\nexport const a = 1;',
       'export const a = 1;\n/** Too late. */\nconst b = 2;',
@@ -193,9 +197,9 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    rule: silencedTest,
+    rule: skippedTestRule,
     path: 'packages/base/test/a.test.ts',
-    sins: [
+    violations: [
       "test.only('a', f);",
       "it.skip('a', f);",
       "describe.todo('a');",
@@ -214,9 +218,9 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    rule: typeEscape,
+    rule: typeEscapeHatchRule,
     path: pure,
-    sins: [
+    violations: [
       'const a = b as any;',
       '// @ts-ignore\nf();',
       '/* @ts-nocheck */\nf();',
@@ -231,21 +235,21 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    rule: unfinished,
+    rule: todoCommentRule,
     path: pure,
-    sins: [`// ${todo}: later\nf();`, `/**\n * ${todo} later\n */\nf();`],
+    violations: [`// ${todo}: later\nf();`, `/**\n * ${todo} later\n */\nf();`],
     nearMisses: [`const a = '${todo}';`, `// ${todo}S are none\nf();`, 'const a = { XXX: 1 };'],
   },
   {
-    rule: unfinished,
+    rule: todoCommentRule,
     path: 'README.md',
-    sins: [`${todo}: write`],
+    violations: [`${todo}: write`],
     nearMisses: ['a todo list'],
   },
   {
-    rule: barrel,
+    rule: barrelFileRule,
     path: 'packages/base/src/record.ts',
-    sins: [
+    violations: [
       "export * from './a.ts';",
       "/** All. */\nexport { a, b } from './a.ts';\nexport type { C } from './c.ts';",
       "export * as a from './a.ts';",
@@ -259,7 +263,7 @@ const cases: readonly Case[] = [
   {
     rule: lineWidth,
     path: 'README.md',
-    sins: [`a ${'b'.repeat(119)}`, `- ${'word '.repeat(30)}`],
+    violations: [`a ${'b'.repeat(119)}`, `- ${'word '.repeat(30)}`],
     nearMisses: [
       `ä ${'b'.repeat(118)}`,
       '| cell '.repeat(30),
@@ -270,7 +274,7 @@ const cases: readonly Case[] = [
   {
     rule: lineWidth,
     path: pure,
-    sins: [
+    violations: [
       `// a ${'b'.repeat(116)}`,
       `/** a ${'b'.repeat(112)} */`,
       `/**\n * ${'word '.repeat(30)}\n */`,
@@ -285,19 +289,27 @@ const cases: readonly Case[] = [
   },
 ];
 
-for (const { rule, path, sins, nearMisses, around = [] } of cases) {
+for (const { rule, path, violations, nearMisses, around = [] } of cases) {
   describe(`the rule ${rule.name} in ${path}`, () => {
     const check = (text: string): readonly string[] =>
       rule.check([...around, { path, text }]).map((finding) => `${finding.path}:${finding.line} ${finding.message}`);
-    for (const sin of sins) it(`reports ${label(sin)}`, () => assert.notDeepEqual(check(sin), []));
+    for (const violation of violations)
+      it(`reports ${label(violation)}`, () => assert.notDeepEqual(check(violation), []));
     for (const miss of nearMisses) it(`accepts ${label(miss)}`, () => assert.deepEqual(check(miss), []));
   });
 }
 
 describe('the rule for file names', () => {
   const check = (path: string): number => fileName.check([{ path, text: '' }]).length;
-  const sins = ['src/fileName.ts', 'src/file_name.ts', 'src/utils.ts', 'src/cache-manager.ts', 'helpers/a.ts', 'A.ts'];
-  for (const path of sins) it(`reports ${path}`, () => assert.notEqual(check(`packages/base/${path}`), 0));
+  const violations = [
+    'src/fileName.ts',
+    'src/file_name.ts',
+    'src/utils.ts',
+    'src/cache-manager.ts',
+    'helpers/a.ts',
+    'A.ts',
+  ];
+  for (const path of violations) it(`reports ${path}`, () => assert.notEqual(check(`packages/base/${path}`), 0));
   const misses = ['src/crc32c.ts', 'src/a-b.prop.test.ts', 'src/utility-meter.ts', 'src/commonest.ts'];
   for (const path of misses) it(`accepts ${path}`, () => assert.equal(check(`packages/base/${path}`), 0));
 });
@@ -306,13 +318,13 @@ describe('the rule against globals in pure packages', () => {
   it('reports the line number of the violation', () => {
     const text = '/** A. */\n\nconst a = `\n\n`;\nconst b = Date.now();\n';
     assert.deepEqual(
-      ambient.check([{ path: pure, text }]).map((finding) => finding.line),
+      noImpureGlobalsRule.check([{ path: pure, text }]).map((finding) => finding.line),
       [6],
     );
   });
 
   it('ignores files outside the pure packages', () => {
-    assert.deepEqual(ambient.check([{ path: 'packages/server/src/clock.ts', text: 'Date.now();' }]), []);
+    assert.deepEqual(noImpureGlobalsRule.check([{ path: 'packages/server/src/clock.ts', text: 'Date.now();' }]), []);
   });
 });
 

@@ -1,5 +1,5 @@
 /** A range of a byte array. Cheaper to create than a typed-array view, which needs a call into the runtime. */
-import { wordsOf } from './bytes.ts';
+import { dataViewOf } from './bytes.ts';
 
 export class ByteRange {
   readonly bytes: Uint8Array;
@@ -16,7 +16,7 @@ export class ByteRange {
   }
 
   static of(bytes: Uint8Array): ByteRange {
-    return new ByteRange(bytes, wordsOf(bytes), 0, bytes.length);
+    return new ByteRange(bytes, dataViewOf(bytes), 0, bytes.length);
   }
 
   get length(): number {
@@ -28,4 +28,4 @@ export class ByteRange {
   }
 }
 
-export const NO_RANGE: ByteRange = ByteRange.of(new Uint8Array(0));
+export const EMPTY_RANGE: ByteRange = ByteRange.of(new Uint8Array(0));

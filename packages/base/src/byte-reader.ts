@@ -6,7 +6,7 @@ import { readF64, readU16, readU32, readU53 } from './bytes.ts';
 import { CodecError } from './errors.ts';
 
 /** Maximum size of a varint that holds a safe integer. */
-export const VARINT_BYTES = 8;
+export const MAX_VARINT_BYTES = 8;
 
 export class ByteReader {
   protected readonly bytes: Uint8Array;
@@ -60,7 +60,7 @@ export class ByteReader {
   #longVarint(first: number): number {
     let value = first & 0x7f;
     let scale = 0x80;
-    for (let count = 2; count <= VARINT_BYTES; count += 1) {
+    for (let count = 2; count <= MAX_VARINT_BYTES; count += 1) {
       const byte = this.u8();
       value += (byte & 0x7f) * scale;
       scale *= 0x80;

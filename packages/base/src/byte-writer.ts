@@ -1,8 +1,8 @@
 /** A growable buffer for encoding the fields of a message or document. Numbers are little-endian. */
 import { assert } from './assert.ts';
 import type { ByteRange } from './byte-range.ts';
-import { copyWords, wordsOf, writeF64, writeU16, writeU32, writeU53 } from './bytes.ts';
-import { VARINT_BYTES } from './byte-reader.ts';
+import { copyViewBytes, dataViewOf, writeF64, writeU16, writeU32, writeU53 } from './bytes.ts';
+import { MAX_VARINT_BYTES } from './byte-reader.ts';
 import { writeVarint } from './varint.ts';
 
 /**
@@ -56,7 +56,7 @@ export class ByteWriter {
 
   varint(value: number): void {
     assert(value >= 0 && Number.isSafeInteger(value), 'a varint must be a non-negative safe integer');
-    const at = this.grow(VARINT_BYTES);
+    const at = this.grow(MAX_VARINT_BYTES);
     this.end = writeVarint(this.bytes, at, value);
   }
 
@@ -74,9 +74,9 @@ export class ByteWriter {
     const at = this.grow(end - start);
     if (this.#words === undefined || this.#viewed !== this.bytes) {
       this.#viewed = this.bytes;
-      this.#words = wordsOf(this.bytes);
+      this.#words = dataViewOf(this.bytes);
     }
-    copyWords(words, start, end, this.#words, at);
+    copyViewBytes(words, start, end, this.#words, at);
   }
 
   /**

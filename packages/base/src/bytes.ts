@@ -36,11 +36,11 @@ export function copyBytes(from: Uint8Array, start: number, end: number, into: Ui
 }
 
 /** Returns a DataView of the array, for reading and writing words at any alignment. */
-export function wordsOf(bytes: Uint8Array): DataView {
+export function dataViewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Bytes copied per iteration of `copyWords`. */
+/** Bytes copied per iteration of `copyViewBytes`. */
 const STEP_BYTES = 16;
 
 /**
@@ -53,7 +53,7 @@ const LONG_COPY_BYTES: number = 64 * 1024;
  * Like `copyBytes`, but between DataViews and without allocating. When one side is shared memory, it takes less than
  * half the time of `copyBytes` for 100 bytes, and three quarters for a few KiB. The ranges must not overlap.
  */
-export function copyWords(from: DataView, start: number, end: number, into: DataView, at: number): void {
+export function copyViewBytes(from: DataView, start: number, end: number, into: DataView, at: number): void {
   const length = end - start;
   if (length < STEP_BYTES) {
     for (let i = 0; i < length; i += 1) into.setUint8(at + i, from.getUint8(start + i));

@@ -79,6 +79,6 @@ export class Refusal extends Error {
  * Removes the "nothing was written" clause from a message. Use it to embed the message in a report on a larger
  * operation, parts of which may have been written.
  */
-export function reasonOf(message: string): string {
+export function stripNothingWrittenClause(message: string): string {
   return message.replaceAll(/[:;,] nothing was (?:written|done)\b/g, '');
 }

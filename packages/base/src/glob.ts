@@ -18,12 +18,12 @@ const MATCH = 1;
 const MAX_DEPTH = 1000;
 
 /** A match result that means failure of the whole pattern: backtracking to an earlier `*` cannot help. */
-const HOPELESS = 2;
+const FINAL_NO_MATCH = 2;
 
 export class Glob {
   readonly #pattern: Uint8Array;
   /** Pattern offset just after the character class that `#inClass` last parsed. */
-  #behind = 0;
+  #classEnd = 0;
 
   constructor(pattern: Uint8Array) {
     this.#pattern = pattern;
@@ -39,7 +39,7 @@ export class Glob {
   }
 
   #match(from: number, text: Uint8Array, start: number, end: number, depth: number): number {
-    if (depth > MAX_DEPTH) return HOPELESS;
+    if (depth > MAX_DEPTH) return FINAL_NO_MATCH;
     const pattern = this.#pattern;
     let p = from;
     let at = start;
@@ -49,7 +49,7 @@ export class Glob {
       const found = text[at] as number;
       if (byte === OPEN) {
         if (!this.#inClass(p + 1, found)) return NO_MATCH;
-        p = this.#behind;
+        p = this.#classEnd;
       } else if (byte === ANY) {
         p += 1;
       } else {
@@ -72,11 +72,11 @@ export class Glob {
       const result = this.#match(p + 1, text, at, end, depth + 1);
       if (result !== NO_MATCH) return result;
     }
-    return HOPELESS;
+    return FINAL_NO_MATCH;
   }
 
   /**
-   * Whether the character class at `from` contains the byte `found`. Sets `#behind`. An unterminated class extends to
+   * Whether the character class at `from` contains the byte `found`. Sets `#classEnd`. An unterminated class extends to
    * the end of the pattern.
    */
   #inClass(from: number, found: number): boolean {
@@ -104,7 +104,7 @@ export class Glob {
       }
       p += 1;
     }
-    this.#behind = p + 1;
+    this.#classEnd = p + 1;
     return isIn !== isNot;
   }
 }

@@ -15,35 +15,35 @@ export function hash32(bytes: Uint8Array, start: number, end: number, seed: numb
       ((bytes[i + 1] as number) << 8) |
       ((bytes[i + 2] as number) << 16) |
       ((bytes[i + 3] as number) << 24);
-    h = hashWord(h, word);
+    h = murmurMixWord(h, word);
   }
   if (i < end) {
     let tail = bytes[i] as number;
     if (i + 1 < end) tail |= (bytes[i + 1] as number) << 8;
     if (i + 2 < end) tail |= (bytes[i + 2] as number) << 16;
-    h ^= scramble(tail);
+    h ^= murmurScramble(tail);
   }
-  return endHash(h, end - start);
+  return murmurFinalize(h, end - start);
 }
 
 /** Mixes one word into a `hash32` state. Exported for callers that compute the hash in a loop of their own. */
-export function hashWord(before: number, word: number): number {
-  const h = before ^ scramble(word);
+export function murmurMixWord(before: number, word: number): number {
+  const h = before ^ murmurScramble(word);
   return (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0;
 }
 
 /**
  * Finalizes a `hash32` state. If the input ends with a partial word, the caller must first pass that word through
- * `scramble` and XOR the result into the state.
+ * `murmurScramble` and XOR the result into the state.
  */
-export function endHash(before: number, length: number): number {
+export function murmurFinalize(before: number, length: number): number {
   let h = before ^ length;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-export function scramble(word: number): number {
+export function murmurScramble(word: number): number {
   const k = Math.imul(word, 0xcc9e2d51);
   return Math.imul((k << 15) | (k >>> 17), 0x1b873593);
 }
@@ -97,5 +97,5 @@ function lastWord(bytes: Uint8Array, start: number, end: number, length: number)
 
 /** The MurmurHash3 finalizer, which is a permutation of the 32-bit integers. */
 export function mix32(word: number): number {
-  return endHash(word, 0);
+  return murmurFinalize(word, 0);
 }

@@ -35,7 +35,7 @@ function digitOf(code: number): number {
  * Formats an operation id for display. It is shown as text if it has only letters, digits and `_.:-`, and does not
  * start with `0x`. Otherwise it is shown in hexadecimal, prefixed with `0x`.
  */
-export function idText(id: Uint8Array): string {
+export function operationIdText(id: Uint8Array): string {
   const text = printableText(id);
   return /^[\w.:-]+$/.test(text) && !/^0x/i.test(text) ? text : `0x${hexText(id)}`;
 }

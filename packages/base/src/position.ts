@@ -8,7 +8,7 @@
  * This is part of the file formats, because keys are stored by position. `docs/internals/formats/position.md` has test
  * vectors.
  */
-import { endHash, hash32, hashWord, scramble } from './hash.ts';
+import { murmurFinalize, hash32, murmurMixWord, murmurScramble } from './hash.ts';
 
 export const SLOT_COUNT = 16384;
 
@@ -50,7 +50,7 @@ export function crc16(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** Returns the key's position on the ring, as a u32. */
-export function positionOf(bytes: Uint8Array, start: number, end: number): number {
+export function ringPositionOf(bytes: Uint8Array, start: number, end: number): number {
   const position = positionInOnePass(bytes, start, end);
   if (position >= 0) return position;
   const open = indexOfByte(bytes, OPEN, start, end);
@@ -77,13 +77,13 @@ function positionInOnePass(bytes: Uint8Array, start: number, end: number): numbe
     const c = bytes[i + 2] as number;
     const d = bytes[i + 3] as number;
     const word = a | (b << 8) | (c << 16) | (d << 24);
-    if (holdsOpen(word)) return -1;
+    if (hasOpenBrace(word)) return -1;
     crc =
       (CRC16[768 + ((crc >>> 8) ^ a)] as number) ^
       (CRC16[512 + ((crc & 0xff) ^ b)] as number) ^
       (CRC16[256 + c] as number) ^
       (CRC16[d] as number);
-    hash = hashWord(hash, word);
+    hash = murmurMixWord(hash, word);
   }
   if (i < end) {
     let tail = 0;
@@ -93,15 +93,15 @@ function positionInOnePass(bytes: Uint8Array, start: number, end: number): numbe
       crc = ((crc << 8) & 0xffff) ^ (CRC16[((crc >>> 8) ^ byte) & 0xff] as number);
       tail |= byte << shift;
     }
-    hash ^= scramble(tail);
+    hash ^= murmurScramble(tail);
   }
-  return (((crc & (SLOT_COUNT - 1)) << 18) | (endHash(hash, end - start) >>> 14)) >>> 0;
+  return (((crc & (SLOT_COUNT - 1)) << 18) | (murmurFinalize(hash, end - start) >>> 14)) >>> 0;
 }
 
 /**
  * Whether any byte of the word is `{`. The XOR turns such a byte into zero, and the standard zero-byte test finds it.
  */
-function holdsOpen(word: number): boolean {
+function hasOpenBrace(word: number): boolean {
   const x = word ^ 0x7b7b7b7b;
   return ((x - 0x01010101) & ~x & 0x80808080) !== 0;
 }

@@ -6,22 +6,22 @@
  * with `slice` anything that is kept longer or returned to a user of the library.
  */
 import { ByteRange } from './byte-range.ts';
-import { copyBytes, wordsOf } from './bytes.ts';
+import { copyBytes, dataViewOf } from './bytes.ts';
 
 const SLAB_BYTES = 8192;
 /**
  * The largest array, in bytes, that is allocated from the shared slab. Longer arrays get their own buffer, which limits
  * the space wasted at the end of a slab.
  */
-const LONGEST_CUT = 1024;
+const MAX_SLAB_ARRAY_BYTES = 1024;
 
 let slab = new Uint8Array(SLAB_BYTES);
-let slabWords = wordsOf(slab);
+let slabWords = dataViewOf(slab);
 let used = 0;
 
 /** Returns `length` zeroed bytes. Slab memory is never reused. */
-export function cutBytes(length: number): Uint8Array {
-  if (length > LONGEST_CUT) return new Uint8Array(length);
+export function allocateSlabBytes(length: number): Uint8Array {
+  if (length > MAX_SLAB_ARRAY_BYTES) return new Uint8Array(length);
   const start = reserve(length);
   return slab.subarray(start, used);
 }
@@ -30,15 +30,15 @@ export function cutBytes(length: number): Uint8Array {
  * Allocates `length` zeroed bytes from the shared slab. Returns them as a `ByteRange`, which is cheaper to create than
  * a typed-array view.
  */
-export function cutRange(length: number): ByteRange {
-  if (length > LONGEST_CUT) return ByteRange.of(new Uint8Array(length));
+export function allocateSlabRange(length: number): ByteRange {
+  if (length > MAX_SLAB_ARRAY_BYTES) return ByteRange.of(new Uint8Array(length));
   const start = reserve(length);
   return new ByteRange(slab, slabWords, start, used);
 }
 
-export function cutCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  if (end - start > LONGEST_CUT) return bytes.slice(start, end);
-  const copy = cutBytes(end - start);
+export function copyToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  if (end - start > MAX_SLAB_ARRAY_BYTES) return bytes.slice(start, end);
+  const copy = allocateSlabBytes(end - start);
   copyBytes(bytes, start, end, copy, 0);
   return copy;
 }
@@ -46,7 +46,7 @@ export function cutCopy(bytes: Uint8Array, start: number, end: number): Uint8Arr
 function reserve(length: number): number {
   if (length > SLAB_BYTES - used) {
     slab = new Uint8Array(SLAB_BYTES);
-    slabWords = wordsOf(slab);
+    slabWords = dataViewOf(slab);
     used = 0;
   }
   used += length;

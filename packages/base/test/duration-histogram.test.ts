@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DURATION_BUCKETS, DurationHistogram } from '../src/duration-histogram.ts';
 
-function bucketOf(tookUs: number): number {
+function bucketOf(durationUs: number): number {
   const durations = new DurationHistogram();
-  durations.observe(tookUs);
+  durations.observe(durationUs);
   return durations.histogram.indexOf(1);
 }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hash32 } from '@torc/base/hash';
-import { crc16, partitionOf, positionOf, slotOf } from '@torc/base/position';
+import { crc16, partitionOf, ringPositionOf, slotOf } from '@torc/base/position';
 
 const ascii = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
-const slot = (text: string): number => slotOf(positionOf(ascii(text), 0, text.length));
+const slot = (text: string): number => slotOf(ringPositionOf(ascii(text), 0, text.length));
 
 test('CRC16-XMODEM matches its published check value', () => {
   assert.equal(crc16(ascii('123456789'), 0, 9), 0x31c3);
@@ -40,10 +40,10 @@ test('slots are those of Redis Cluster (redis-cli CLUSTER KEYSLOT)', () => {
 
 test('the low 18 bits of a ring position come from hash32 of the tag, so keys with one tag share a position', () => {
   const tag = ascii('user:1');
-  const position = positionOf(tag, 0, tag.length);
+  const position = ringPositionOf(tag, 0, tag.length);
   assert.equal(position & 0x3ffff, hash32(tag, 0, tag.length, 0) >>> 14);
   const tagged = ascii('cart{user:1}x');
-  assert.equal(positionOf(tagged, 0, tagged.length), position);
+  assert.equal(ringPositionOf(tagged, 0, tagged.length), position);
 });
 
 test('the one-pass ring position equals slot and hash computed separately, with and without hash tags', () => {
@@ -57,19 +57,19 @@ test('the one-pass ring position equals slot and hash computed separately, with 
     for (let round = 0; round < 60; round += 1) {
       // Arbitrary bytes, including values adjacent to `{` and `}` and values with the top bit set.
       const bytes = Uint8Array.from({ length }, (_, i) => (i * 151 + round * 77 + length * 13) & 0xff);
-      assert.equal(positionOf(bytes, 0, length), expected(bytes), `${length} bytes, round ${round}`);
+      assert.equal(ringPositionOf(bytes, 0, length), expected(bytes), `${length} bytes, round ${round}`);
       if (length === 0) continue;
       bytes[round % length] = 0x7b;
-      assert.equal(positionOf(bytes, 0, length), expected(bytes), `${length} bytes with a brace, round ${round}`);
+      assert.equal(ringPositionOf(bytes, 0, length), expected(bytes), `${length} bytes with a brace, round ${round}`);
       bytes[(round * 7) % length] = 0x7d;
-      assert.equal(positionOf(bytes, 0, length), expected(bytes), `${length} bytes with braces, round ${round}`);
+      assert.equal(ringPositionOf(bytes, 0, length), expected(bytes), `${length} bytes with braces, round ${round}`);
     }
   }
 });
 
 test("bytes outside the key's range do not affect its slot", () => {
   const around = ascii('{a}foo{b}');
-  assert.equal(slotOf(positionOf(around, 3, 6)), 12182);
+  assert.equal(slotOf(ringPositionOf(around, 3, 6)), 12182);
 });
 
 test('the partition is the top bits of the ring position, and 0 if there is only one partition', () => {

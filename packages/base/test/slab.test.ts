@@ -1,12 +1,12 @@
 /** Tests that arrays allocated from one slab do not overlap. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cutBytes, cutCopy } from '@torc/base/slab';
+import { allocateSlabBytes, copyToSlab } from '@torc/base/slab';
 
 test('slab arrays are zeroed, have the requested length and do not overlap', () => {
   const cut: Uint8Array[] = [];
   for (let n = 0; n < 2000; n += 1) {
-    const bytes = cutBytes((n * 37) % 1500);
+    const bytes = allocateSlabBytes((n * 37) % 1500);
     assert.equal(bytes.length, (n * 37) % 1500);
     assert.ok(bytes.every((byte) => byte === 0));
     cut.push(bytes.fill(n));
@@ -26,7 +26,7 @@ test('copyToSlab copies the range, and later changes to the source do not affect
     [100, 1124],
     [1, 2999],
   ] as const) {
-    const copy = cutCopy(source, start, end);
+    const copy = copyToSlab(source, start, end);
     const expected = source.slice(start, end);
     source.reverse();
     assert.deepEqual(Uint8Array.from(copy), expected);

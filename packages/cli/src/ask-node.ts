@@ -1,34 +1,36 @@
 /** Sends one command to a running node over RESP, and turns connection failures into messages for the user. */
-import { readClock } from '@torc/base/clock-reading';
+import { estimateClockOffset } from '@torc/base/clock-offset';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
-import { isDenial, setupOf, type Credentials } from '@torc/client/connection/setup';
-import type { AskedStatus } from '@torc/server/health/cluster-view';
+import { isAuthError, connectionSetupOf, type Credentials } from '@torc/client/connection/setup';
+import type { PolledStatus } from '@torc/server/health/cluster-view';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { MACHINE } from './machine.ts';
+import { CLIENT_PLATFORM } from './client-platform.ts';
 
 const WAIT_MS = 3000;
-const NEXT = 'start a node (npm start, torc dev, torc start), or choose another with --host and --port';
+const NO_NODE_ADVICE = 'start a node (npm start, torc dev, torc start), or choose another with --host and --port';
 
-export interface Asked {
+export interface NodeEndpoint {
   readonly host: string;
   readonly port: number;
   readonly db?: number;
   readonly credentials: Credentials;
 }
 
-export async function askStatus({ host, port, credentials }: Asked): Promise<AskedStatus> {
+export async function askStatus({ host, port, credentials }: NodeEndpoint): Promise<PolledStatus> {
   const address = addressOf(host, port);
   const askedMs = Date.now();
-  const reply = await ask({ host, port, credentials }, ['TORC.STATUS']);
+  const reply = await askNode({ host, port, credentials }, ['TORC.STATUS']);
   if (reply instanceof Uint8Array) {
     const answeredMs = Date.now();
     const status = JSON.parse(Buffer.from(reply).toString('utf8')) as Status;
-    const { timeMs: theirsMs } = status;
-    return theirsMs === undefined ? status : { ...status, clock: readClock({ askedMs, answeredMs, theirsMs }) };
+    const { timeMs: remoteMs } = status;
+    return remoteMs === undefined
+      ? status
+      : { ...status, clock: estimateClockOffset({ askedMs, answeredMs, remoteMs }) };
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command')) {
     throw new AskError(`${address} does not support TORC.STATUS: it is not a Torc node, or runs an older release`);
@@ -43,44 +45,54 @@ export async function askStatus({ host, port, credentials }: Asked): Promise<Ask
  * Returns error replies as values, except authentication and permission errors. Those, and all connection failures,
  * reject with an `AskError`.
  */
-export async function ask(
-  { host, port, db = 0, credentials }: Asked,
+export async function askNode(
+  { host, port, db = 0, credentials }: NodeEndpoint,
   args: readonly (string | Uint8Array)[],
   waitMs: number = WAIT_MS,
 ): Promise<Reply> {
   const address = addressOf(host, port);
-  const pipeline = new Pipeline(MACHINE, address, DEFAULT_PIPELINE_LIMITS, () => {}, setupOf(credentials, db));
+  const pipeline = new Pipeline(
+    CLIENT_PLATFORM,
+    address,
+    DEFAULT_PIPELINE_LIMITS,
+    () => {},
+    connectionSetupOf(credentials, db),
+  );
   let isLate = false;
   const timer = setTimeout(() => {
     isLate = true;
     pipeline.close();
   }, waitMs);
   try {
-    const reply = await pipeline.ask(commandBytes(args), { isOver: false, leaves: () => {} });
-    if (reply instanceof ErrorReply && isDenial(reply.text)) throw refusedBy(address, reply.text);
+    const reply = await pipeline.ask(commandBytes(args), { isOver: false, onSend: () => {} });
+    if (reply instanceof ErrorReply && isAuthError(reply.text)) throw refusalError(address, reply.text);
     return reply;
   } catch (error) {
     if (!(error instanceof ConnectionLost)) throw error;
-    if (isLate) throw silentError(address, `within ${waitMs / 1000} s`);
-    throw lostError(address, error, credentials);
+    if (isLate) throw noResponseError(address, `within ${waitMs / 1000} s`);
+    throw connectionLostError(address, error, credentials);
   } finally {
     clearTimeout(timer);
     pipeline.close();
   }
 }
 
-export function silentError(address: string, when: string): AskError {
+export function noResponseError(address: string, when: string): AskError {
   return new AskError(`${address} did not respond ${when}: the node may be suspended or overloaded`);
 }
 
-export function refusedBy(address: string, reply: string): AskError {
+export function refusalError(address: string, reply: string): AskError {
   const next = /^(NOAUTH|WRONGPASS) /.test(reply) ? 'log in with --user and --password-file, or with TORC_URL' : '';
   return new AskError(`${address} refused: ${reply.replace(/\.$/, '')}`, next);
 }
 
-export function lostError(address: string, { message, isRefusal }: ConnectionLost, { tls }: Credentials): AskError {
-  if (isRefusal) return refusedBy(address, message);
-  if (message.includes('ECONNREFUSED')) return new AskError(`nothing is listening on ${address}`, NEXT);
+export function connectionLostError(
+  address: string,
+  { message, isRefusal }: ConnectionLost,
+  { tls }: Credentials,
+): AskError {
+  if (isRefusal) return refusalError(address, message);
+  if (message.includes('ECONNREFUSED')) return new AskError(`nothing is listening on ${address}`, NO_NODE_ADVICE);
   return new AskError(`request to ${address} failed: ${message}`, tlsAdvice(message, tls));
 }
 

@@ -1,15 +1,15 @@
 /** The meaning of each exit code, for the help and for `docs/reference/command-line.md`. */
 
-export interface ExitRow {
+export interface ExitCodeRow {
   readonly commands: readonly string[];
   /** The meanings of exit codes 0, 1 and 2. */
   readonly means: readonly [done: string, failed: string, notTried: string];
 }
 
-const NOT_ASKED = 'invalid usage, or no node was reachable';
+const USAGE_OR_UNREACHABLE = 'invalid usage, or no node was reachable';
 const NO_RING = 'invalid usage, no node was reachable, or the node is standalone';
 
-export const EXIT_CODES: readonly ExitRow[] = [
+export const EXIT_CODES: readonly ExitCodeRow[] = [
   {
     commands: ['start', 'dev'],
     means: [
@@ -23,16 +23,32 @@ export const EXIT_CODES: readonly ExitRow[] = [
     means: [
       'success',
       'the action failed or was refused, a backup is damaged, or the new backup may lack undelivered hints',
-      NOT_ASKED,
+      USAGE_OR_UNREACHABLE,
     ],
   },
-  { commands: ['get'], means: ['the key has a value', 'the key has no value, or the read failed', NOT_ASKED] },
-  { commands: ['put'], means: ['the value was stored', 'the write failed, or its outcome is unknown', NOT_ASKED] },
-  { commands: ['del'], means: ['all keys were deleted', 'a key did not exist, or a delete failed', NOT_ASKED] },
-  { commands: ['scan'], means: ['at least one key matched', 'no key matched, or the scan failed', NOT_ASKED] },
+  {
+    commands: ['get'],
+    means: ['the key has a value', 'the key has no value, or the read failed', USAGE_OR_UNREACHABLE],
+  },
+  {
+    commands: ['put'],
+    means: ['the value was stored', 'the write failed, or its outcome is unknown', USAGE_OR_UNREACHABLE],
+  },
+  {
+    commands: ['del'],
+    means: ['all keys were deleted', 'a key did not exist, or a delete failed', USAGE_OR_UNREACHABLE],
+  },
+  {
+    commands: ['scan'],
+    means: ['at least one key matched', 'no key matched, or the scan failed', USAGE_OR_UNREACHABLE],
+  },
   {
     commands: ['export'],
-    means: ['the file has everything', 'the file lacks the data that was named, or was not written', NOT_ASKED],
+    means: [
+      'the file has everything',
+      'the file lacks the data that was named, or was not written',
+      USAGE_OR_UNREACHABLE,
+    ],
   },
   {
     commands: ['import'],
@@ -42,7 +58,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
       'invalid usage, or the source or the target was not reachable',
     ],
   },
-  { commands: ['info'], means: ['success', 'unknown section', NOT_ASKED] },
+  { commands: ['info'], means: ['success', 'unknown section', USAGE_OR_UNREACHABLE] },
   {
     commands: ['autoscale'],
     means: [
@@ -51,16 +67,20 @@ export const EXIT_CODES: readonly ExitRow[] = [
       'invalid usage or policy, or no member of a ring was reachable',
     ],
   },
-  { commands: ['hot'], means: ['success', 'a member did not report its statistics', NOT_ASKED] },
-  { commands: ['explain'], means: ['success', 'the node returned an error', NOT_ASKED] },
+  { commands: ['hot'], means: ['success', 'a member did not report its statistics', USAGE_OR_UNREACHABLE] },
+  { commands: ['explain'], means: ['success', 'the node returned an error', USAGE_OR_UNREACHABLE] },
   {
     commands: ['bench'],
-    means: ['every request succeeded', 'a request failed or returned an incorrect value', NOT_ASKED],
+    means: ['every request succeeded', 'a request failed or returned an incorrect value', USAGE_OR_UNREACHABLE],
   },
-  { commands: ['status'], means: ['healthy', 'problems were found', NOT_ASKED] },
+  { commands: ['status'], means: ['healthy', 'problems were found', USAGE_OR_UNREACHABLE] },
   {
     commands: ['converge'],
-    means: ['every replica has every write', 'the ring has not converged, or the timeout expired', NOT_ASKED],
+    means: [
+      'every replica has every write',
+      'the ring has not converged, or the timeout expired',
+      USAGE_OR_UNREACHABLE,
+    ],
   },
   {
     commands: ['verify', 'repair'],
@@ -103,7 +123,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
     means: [
       'the change finished, or it started (with --no-wait), or its plan was shown (with --dry-run)',
       'the change was refused or cancelled, or you did not confirm it',
-      NOT_ASKED,
+      USAGE_OR_UNREACHABLE,
     ],
   },
   {
@@ -111,7 +131,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
     means: [
       'the databases were listed or changed, or began to change (with --no-wait)',
       'the change was refused or cancelled',
-      NOT_ASKED,
+      USAGE_OR_UNREACHABLE,
     ],
   },
   {
@@ -119,11 +139,17 @@ export const EXIT_CODES: readonly ExitRow[] = [
     means: [
       'the member can be stopped, or --end succeeded',
       'the request was refused, or the member cannot be stopped safely yet',
-      NOT_ASKED,
+      USAGE_OR_UNREACHABLE,
     ],
   },
-  { commands: ['dc'], means: ['success', 'the change was refused or cancelled, or you did not confirm it', NOT_ASKED] },
-  { commands: ['moves'], means: ['success', 'the change does not exist, or has already finished', NOT_ASKED] },
+  {
+    commands: ['dc'],
+    means: ['success', 'the change was refused or cancelled, or you did not confirm it', USAGE_OR_UNREACHABLE],
+  },
+  {
+    commands: ['moves'],
+    means: ['success', 'the change does not exist, or has already finished', USAGE_OR_UNREACHABLE],
+  },
   {
     commands: ['ring'],
     means: ['success', '–', NO_RING],
@@ -140,11 +166,11 @@ export const EXIT_CODES: readonly ExitRow[] = [
 ];
 
 /** The summary of exit codes that `torc --help` shows. */
-export const EXIT_SUMMARY =
+export const EXIT_CODE_SUMMARY =
   'Exit codes: 0 success; 1 not found, failed or unhealthy; 2 invalid usage, or no node was reachable.';
 
 /** The paragraph on exit codes in the help of one command. */
-export function exitText(command: string): string {
+export function exitCodeHelp(command: string): string {
   const row = EXIT_CODES.find(({ commands }) => commands.includes(command));
   const codes = (row?.means ?? []).flatMap((means, code) => (means === '–' ? [] : [`${code} ${means}`]));
   return `Exit codes: ${codes.join('; ')}.`;

@@ -6,22 +6,22 @@ import { argv, env, exitCode, stderr } from 'node:process';
 import { CommanderError } from 'commander';
 import { relaunch } from '@torc/server/process/relaunch';
 import { setExitCode } from './exit.ts';
-import { torcProgram, loadProblem, asNamed } from './program.ts';
-import { watchReader } from './reader.ts';
-import { dropServiceLinks } from './settings/service-links.ts';
+import { torcProgram, moduleLoadErrorMessage, resolveCommandAliases } from './program.ts';
+import { handleOutputErrors } from './output-errors.ts';
+import { dropKubernetesServiceVars } from './settings/kubernetes-service-vars.ts';
 
 const FAILED = 1;
 const USAGE = 2;
 
-dropServiceLinks(env);
-const typed = asNamed(argv.slice(2));
+dropKubernetesServiceVars(env);
+const typed = resolveCommandAliases(argv.slice(2));
 if (typed[0] === 'start') relaunch();
-watchReader(typed[0]);
+handleOutputErrors(typed[0]);
 try {
   const program = await torcProgram(argv[1] ?? '', typed[0]);
   await program.parseAsync(typed, { from: 'user' });
 } catch (error) {
-  const problem = loadProblem(error);
+  const problem = moduleLoadErrorMessage(error);
   if (problem !== undefined) {
     stderr.write(`torc: ${problem}\n`);
     setExitCode(FAILED);

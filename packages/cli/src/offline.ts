@@ -1,8 +1,8 @@
 /** Shared setup for the commands that examine a data directory without a running node. */
 import process from 'node:process';
 import { DiskError } from '@torc/base/errors';
-import { userOf } from '@torc/server/directory/directory-lock';
-import type { Holder } from '@torc/server/directory/lock-holder';
+import { findLockHolder } from '@torc/server/directory/directory-lock';
+import type { LockHolder } from '@torc/server/directory/lock-holder';
 import { setExitCode } from './exit.ts';
 import { ReadOnlyDisk } from './read-only-disk.ts';
 
@@ -10,25 +10,25 @@ import { ReadOnlyDisk } from './read-only-disk.ts';
  * The three exit codes of the commands that examine a data directory. In order, they mean that no damage was found,
  * that damage was found, and that the directory could not be examined.
  */
-export const SOUND = 0;
-export const DAMAGED = 1;
-export const NOT_LOOKED_AT = 2;
+export const EXIT_NO_DAMAGE = 0;
+export const EXIT_DAMAGED = 1;
+export const EXIT_NOT_EXAMINED = 2;
 
 /**
  * Wraps `work` as the action of a command that examines a data directory. If a running process has locked the
  * directory, `work` receives that process as `user`. `work` returns the exit code.
  */
-export function offline<Flags>(
-  work: (directory: string, disk: ReadOnlyDisk, flags: Flags, user: Holder | undefined) => number,
+export function offlineAction<Flags>(
+  work: (directory: string, disk: ReadOnlyDisk, flags: Flags, user: LockHolder | undefined) => number,
 ): (directory: string, flags: Flags) => Promise<void> {
   return async (directory, flags) => {
-    const user = await userOf(directory);
+    const user = await findLockHolder(directory);
     try {
       setExitCode(work(directory, new ReadOnlyDisk(directory), flags, user));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       process.stderr.write(`torc: ${error.message}\n`);
-      setExitCode(NOT_LOOKED_AT);
+      setExitCode(EXIT_NOT_EXAMINED);
     }
   };
 }

@@ -3,8 +3,8 @@
  * Commands are loaded on demand, so `torc get` does not load the storage engine.
  */
 import { Command } from 'commander';
-import { EXIT_SUMMARY } from './exit-codes.ts';
-import { HELP_STYLE, title, wrapped } from './teach.ts';
+import { EXIT_CODE_SUMMARY } from './exit-codes.ts';
+import { HELP_STYLE, boldHeading, wrapText } from './command-help.ts';
 import { packageVersion } from './version.ts';
 
 interface Entry {
@@ -72,18 +72,18 @@ const ENTRIES: readonly Entry[] = [
  * The name of the command that generates shell completion scripts. Commands are normally loaded on demand, but this one
  * needs all of them loaded in order to list them.
  */
-const OF_ALL = 'completion';
+const COMPLETION_COMMAND = 'completion';
 
 const BEGIN = `
-${title('Getting started:')}
+${boldHeading('Getting started:')}
   torc dev                   run three local nodes in the foreground
   torc put greeting hello    store a value, from another terminal
   torc get greeting          read it back
   torc status                check the health of the nodes
 
-${wrapped('Each command has help with examples: torc get --help. Commands connect to port 7379 unless --port or TORC_PORT is set.')}
+${wrapText('Each command has help with examples: torc get --help. Commands connect to port 7379 unless --port or TORC_PORT is set.')}
 
-${wrapped(EXIT_SUMMARY)}`;
+${wrapText(EXIT_CODE_SUMMARY)}`;
 
 /** Builds the program with only the command `asked`, or with all commands if none has that name. */
 export async function torcProgram(main: string, asked?: string): Promise<Command> {
@@ -92,7 +92,7 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
     .version(packageVersion(), '--version', 'print the version')
     .addHelpText('after', BEGIN)
     .helpCommand(false);
-  const found = ENTRIES.filter(({ name }) => name === asked && name !== OF_ALL);
+  const found = ENTRIES.filter(({ name }) => name === asked && name !== COMPLETION_COMMAND);
   const wanted = found.length > 0 || asked === '--version' ? found : ENTRIES;
   for (const { group, load } of wanted) {
     program.addCommand((await load(program, main)).helpGroup(group));
@@ -110,13 +110,13 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
  * Returns a user-facing message if loading the CLI failed because the open-file limit is too low. This can happen on
  * Node 20, which opens all modules at once.
  */
-export function loadProblem(error: unknown): string | undefined {
+export function moduleLoadErrorMessage(error: unknown): string | undefined {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   if (code !== 'EMFILE' && code !== 'ENFILE') return undefined;
   return `the limit on open files is too low to load the command (${code}): raise it to 256 or more (ulimit -n, LimitNOFILE= in systemd, --ulimit nofile= in Docker), or upgrade Node.js`;
 }
 
-const NAMES: ReadonlyMap<string, string> = new Map([
+const ALIASES: ReadonlyMap<string, string> = new Map([
   ['-v', '--version'],
   ['-V', '--version'],
   ['version', '--version'],
@@ -125,10 +125,10 @@ const NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Accepts the spellings of other programs: `torc help get` is `torc get --help`, `torc set k v` is `torc put k v`. */
-export function asNamed([first, ...rest]: readonly string[]): readonly string[] {
+export function resolveCommandAliases([first, ...rest]: readonly string[]): readonly string[] {
   if (first === undefined) return [];
   // Accept a command name in upper case, because Redis commands are often typed that way.
   const word = /^[A-Z]+$/.test(first) ? first.toLowerCase() : first;
-  if (word !== 'help') return [NAMES.get(word) ?? word, ...rest];
-  return [...asNamed(rest.slice(0, 1)), '--help'];
+  if (word !== 'help') return [ALIASES.get(word) ?? word, ...rest];
+  return [...resolveCommandAliases(rest.slice(0, 1)), '--help'];
 }

@@ -8,7 +8,7 @@ const CODES: Readonly<Record<Colour, number>> = { red: 31, yellow: 33, green: 32
 const REDRAW_MS = 100;
 
 /** Colours the text if standard output is a terminal and NO_COLOR is not set. */
-export function paint(colour: Colour, text: string): string {
+export function colourText(colour: Colour, text: string): string {
   if (!process.stdout.isTTY || (process.env['NO_COLOR'] ?? '') !== '') return text;
   return `\u001b[${CODES[colour]}m${text}\u001b[0m`;
 }
@@ -40,7 +40,7 @@ export function statusLine(wanted: boolean = true): StatusLine {
   };
 }
 
-export function shareText(doneBytes: number, totalBytes: number): string {
+export function byteProgressText(doneBytes: number, totalBytes: number): string {
   const share = totalBytes === 0 ? 100 : Math.min(100, (doneBytes / totalBytes) * 100);
   return `${share.toFixed(0)} %  ${sizeText(doneBytes)} of ${sizeText(totalBytes)}`;
 }

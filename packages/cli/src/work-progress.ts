@@ -6,7 +6,7 @@ import process from 'node:process';
 import { durationText } from '@torc/base/quantity-text';
 import { sizeText } from './table.ts';
 
-export interface WorkState {
+export interface ProgressState {
   readonly doneBytes: number;
   /** Without a total, there is no bar and no end time. */
   readonly totalBytes?: number | undefined;
@@ -20,7 +20,7 @@ const BAR_WIDTH = 16;
 const ERASE_LINE = '\r\u001b[K';
 
 /** A line that shows the result of `text` until `end`. A timer redraws it, so the work itself pays nothing. */
-export class LiveLine {
+export class LiveStatusLine {
   readonly #timer: NodeJS.Timeout;
   #isDrawn = false;
   #last = '';
@@ -59,13 +59,19 @@ export class LiveLine {
 }
 
 /** Starts showing progress, and polls `state` for it. Call `end` in a `finally`. */
-export function showProgress(label: string, state: () => WorkState): LiveLine {
+export function showProgress(label: string, state: () => ProgressState): LiveStatusLine {
   const beganMs = performance.now();
-  return new LiveLine((hasBar) => progressText(label, state(), performance.now() - beganMs, new Date(), hasBar));
+  return new LiveStatusLine((hasBar) => progressText(label, state(), performance.now() - beganMs, new Date(), hasBar));
 }
 
 /** Formats progress, such as `importing: 25 %, 256 MiB of 1.0 GiB, 64.0 MiB/s, 12 s left, until 14:05`. */
-export function progressText(label: string, state: WorkState, elapsedMs: number, now: Date, hasBar: boolean): string {
+export function progressText(
+  label: string,
+  state: ProgressState,
+  elapsedMs: number,
+  now: Date,
+  hasBar: boolean,
+): string {
   const { doneBytes, totalBytes, detail } = state;
   const rate = `${sizeText((doneBytes * 1000) / Math.max(1, elapsedMs))}/s`;
   const tail = detail === undefined ? [] : [detail];

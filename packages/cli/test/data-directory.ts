@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { asciiBytes } from '@torc/base/bytes';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
-import { positionOf } from '@torc/base/position';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
+import { ringPositionOf } from '@torc/base/position';
 import { encodeRecord } from '@torc/base/record/codec';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { FsDisk } from '@torc/server/ports/disk-fs';
@@ -21,13 +21,13 @@ import { TableWriter } from '@torc/storage/sstable/table-writer';
 
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 
-export interface Ran {
+export interface CliResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export function torc(...args: string[]): Promise<Ran> {
+export function runTorc(...args: string[]): Promise<CliResult> {
   const all = ['--conditions=torc-src', 'packages/cli/src/main.ts', ...args];
   return new Promise((resolve) => {
     execFile(process.execPath, all, { cwd: checkout, encoding: 'utf8' }, (error, stdout, stderr) => {
@@ -37,9 +37,9 @@ export function torc(...args: string[]): Promise<Ran> {
 }
 
 /** Creates two tables whose keys share one hash tag, an empty log, and a cleanly closed manifest. */
-export async function makeDirectory(): Promise<string> {
+export async function makeDataDirectory(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'torc-cli-'));
-  const ports = { disk: new FsDisk(folder), random: new SystemRandom(new Uint8Array(32)), probe: SILENT_PROBE };
+  const ports = { disk: new FsDisk(folder), random: new SystemRandom(new Uint8Array(32)), probe: NO_OP_PROBE };
   const manifest = Manifest.open(ports, new DamagePolicy(false));
   const metas = [writeTable(ports.disk, manifest, 1, 0), writeTable(ports.disk, manifest, 2, 500)];
   const log = new LogRecovery(ports, new DamagePolicy(false), {
@@ -72,7 +72,7 @@ function writeTable(disk: FsDisk, manifest: Manifest, number: number, from: numb
   for (let i = from; i < from + 500; i += 1) {
     const name = asciiBytes(`{user}:${String(i).padStart(5, '0')}`);
     const key = new Uint8Array(KEY_PREFIX_BYTES + name.length);
-    writeKeyPrefix(key, 0, 0, positionOf(name, 0, name.length));
+    writeKeyPrefix(key, 0, 0, ringPositionOf(name, 0, name.length));
     key.set(name, KEY_PREFIX_BYTES);
     const dot = { actor: 1, stamp: 1000 + i };
     const value = asciiBytes(`{"name":"somebody","number":${i},"likes":"keys and values, keys and values"}`);

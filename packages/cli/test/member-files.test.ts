@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { startProblem } from '../src/settings/start-problem.ts';
-import { torc } from './data-directory.ts';
+import { startErrorMessage } from '../src/settings/start-error-message.ts';
+import { runTorc } from './data-directory.ts';
 
 test('fsck reports each damaged membership file that would prevent a start', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));
@@ -14,7 +14,7 @@ test('fsck reports each damaged membership file that would prevent a start', asy
   mkdirSync(join(folder, 'cluster'));
   const names = ['identity', 'cluster/members', 'cluster/topology', 'cluster/starts', 'cluster/heard'];
   for (const name of names) writeFileSync(join(folder, name), 'torc ');
-  const { code, stdout } = await torc('fsck', folder);
+  const { code, stdout } = await runTorc('fsck', folder);
   assert.equal(code, 1);
   for (const name of names) assert.match(stdout, new RegExp(`^error +${name} at byte 0$`, 'm'));
   assert.match(stdout, /Next: If this directory is a copy, copy it again; otherwise /);
@@ -22,7 +22,7 @@ test('fsck reports each damaged membership file that would prevent a start', asy
 
 test('the startup error for a damaged membership file does not suggest --salvage', () => {
   for (const path of ['identity', 'cluster/topology']) {
-    const problem = startProblem(new DamageError(path, 0, 'it says nothing'), 'd', 7379);
+    const problem = startErrorMessage(new DamageError(path, 0, 'it says nothing'), 'd', 7379);
     assert.match(
       problem,
       /^d: \S+ is damaged at byte 0: it says nothing\. .*start the member on an empty directory .*--bootstrap/,

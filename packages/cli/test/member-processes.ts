@@ -1,11 +1,11 @@
 /** A ring of three processes that a test starts and stops individually, and runs shell commands against. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 export interface MemberProcesses {
-  readonly place: Place;
+  readonly place: ShellSandbox;
   /** The port of n1. n2 and n3 use the next two. */
   readonly port: number;
   readonly start: (member: number) => Promise<RunningTorc>;
@@ -15,9 +15,9 @@ export interface MemberProcesses {
 
 /** Sets up the ring. `asked` is the number of the member that shell commands connect to. */
 export async function memberProcesses(t: TestContext, asked: number, flags: string = ''): Promise<MemberProcesses> {
-  const place = new Place();
+  const place = new ShellSandbox();
   t.after(() => place.remove());
-  const port = await freeRow(3);
+  const port = await freePortRange(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
   const start = (n: number): Promise<RunningTorc> => {
     const all = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --sharded 0-15 ${flags}`;

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { liveHolder } from '@torc/server/directory/lock-holder';
+import { liveHolderPid } from '@torc/server/directory/lock-holder';
 import { ReadOnlyDisk } from '../src/read-only-disk.ts';
-import { makeDirectory, torc } from './data-directory.ts';
+import { makeDataDirectory, runTorc } from './data-directory.ts';
 
 const TABLE = 'table-0000000001';
 
@@ -38,7 +38,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
 
   before(async () => {
     root = await mkdtemp(join(tmpdir(), 'torc-offline-'));
-    sound = await makeDirectory();
+    sound = await makeDataDirectory();
     damaged = join(root, 'damaged');
     await cp(sound, damaged, { recursive: true });
     await flip(join(damaged, TABLE), 300);
@@ -50,7 +50,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
     for (const name of await readdir(sound)) await chmod(join(sound, name), 0o444);
     await chmod(sound, 0o555);
     const picture = await pictureOf(sound);
-    const [inspect, fsck] = await Promise.all([torc('inspect', sound), torc('fsck', sound)]);
+    const [inspect, fsck] = await Promise.all([runTorc('inspect', sound), runTorc('fsck', sound)]);
     assert.deepEqual([inspect.code, inspect.stderr, fsck.code, fsck.stderr], [0, '', 0, '']);
     assert.match(inspect.stdout, /^manifest-0000000001 .*a snapshot and 1 edit, closed cleanly$/m);
     assert.match(inspect.stdout, /stamp ceiling 123456, boot 3, wall clock 2026-01-02T00:00:00.000Z/);
@@ -65,8 +65,8 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
 
   it("inspect shows one table with --table, and the manifest's edits with --manifest", async () => {
     const [table, manifest] = await Promise.all([
-      torc('inspect', sound, '--table', '2', '--entries', '2'),
-      torc('inspect', sound, '--manifest'),
+      runTorc('inspect', sound, '--table', '2', '--entries', '2'),
+      runTorc('inspect', sound, '--manifest'),
     ]);
     assert.deepEqual([table.code, manifest.code], [0, 0]);
     assert.match(
@@ -78,7 +78,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
   });
 
   it('report a damaged block with its keys and a remedy, as text or JSON, and exit with 1', async () => {
-    const [inspect, fsck] = await Promise.all([torc('inspect', damaged, '--json'), torc('fsck', damaged)]);
+    const [inspect, fsck] = await Promise.all([runTorc('inspect', damaged, '--json'), runTorc('fsck', damaged)]);
     assert.deepEqual([inspect.code, fsck.code], [1, 1]);
     assert.match(fsck.stdout, /^error {4}table-0000000001 at byte 64$/m);
     assert.match(fsck.stdout, /checksum of a block is wrong; keys from 0:"\{user\}:00000" up to/);
@@ -98,10 +98,10 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
   it('exit with 2 for invalid usage or a missing directory or table, and create nothing', async () => {
     const missing = join(root, 'not-there');
     const [inspect, usage] = await Promise.all([
-      torc('inspect', missing),
-      torc('inspect', sound, '--table', '1', '--log', '1'),
+      runTorc('inspect', missing),
+      runTorc('inspect', sound, '--table', '1', '--log', '1'),
     ]);
-    const absent = await torc('inspect', sound, '--table', '9');
+    const absent = await runTorc('inspect', sound, '--table', '9');
     assert.deepEqual([inspect.code, usage.code, absent.code], [2, 2, 2]);
     assert.equal(absent.stderr, 'torc: table-0000000009: there is no such file\n');
     assert.equal(inspect.stderr, `torc: ${missing}: there is no such directory\n`);
@@ -117,16 +117,16 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
     const lock = (holder: string): Promise<void> => writeFile(join(used, 'LOCK'), holder);
     // A lock without a start time matches any process with that pid, here the test process.
     await lock(JSON.stringify({ pid: process.pid, startTime: '', bootId: '', nonce: 'x' }));
-    assert.equal(liveHolder(used), process.pid);
-    const [inspect, fsck] = await Promise.all([torc('inspect', used), torc('fsck', used)]);
+    assert.equal(liveHolderPid(used), process.pid);
+    const [inspect, fsck] = await Promise.all([runTorc('inspect', used), runTorc('fsck', used)]);
     assert.deepEqual([inspect.code, fsck.code, fsck.stdout], [0, 2, '']);
     assert.match(inspect.stderr, new RegExp(`in use by process ${process.pid}`));
     assert.match(fsck.stderr, /stop the node first, or use --force/);
     await lock(JSON.stringify({ pid: process.pid, startTime: '1', bootId: '', nonce: 'x' }));
-    if (process.platform === 'linux') assert.equal(liveHolder(used), undefined, 'the pid is another process by now');
+    if (process.platform === 'linux') assert.equal(liveHolderPid(used), undefined, 'the pid is another process by now');
     for (const text of ['', 'null', '{"pid":"x"}', '{"pid":4294967296}', '{']) {
       await lock(text);
-      assert.equal(liveHolder(used), undefined);
+      assert.equal(liveHolderPid(used), undefined);
     }
   });
 });

@@ -1,12 +1,12 @@
 /** The options of the network client, and the code that validates them and connects to a ring. */
 import { TorcError } from './api/errors.ts';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import { checkLevel } from './api/levels.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
-import type { Machine } from './connection/machine.ts';
+import type { Platform } from './connection/platform.ts';
 import { addressOf, parseRedisUrl } from './connection/redis-url.ts';
-import { setupOf, type TlsOptions } from './connection/setup.ts';
+import { connectionSetupOf, type TlsOptions } from './connection/setup.ts';
 import { Endpoints } from './ring/endpoints.ts';
 import { RetryBudget } from './ring/retry-budget.ts';
 import { RingChannel } from './ring/ring-channel.ts';
@@ -57,7 +57,7 @@ const ADDRESS = /^(?:[^\s:]+|\[[\da-fA-F:.]+\]):([1-9]\d{0,4})$/;
  * Connects to the ring, fetches its slot table and returns a store. Rejects with the error code `unavailable` if no
  * node is reachable, or `denied` if authentication or a permission check fails.
  */
-export async function connectWith(machine: Machine, options: Omit<ConnectOptions, 'passwordFile'>): Promise<Store> {
+export async function connectWith(platform: Platform, options: Omit<ConnectOptions, 'passwordFile'>): Promise<Store> {
   const url = options.url === undefined ? undefined : parseRedisUrl(options.url);
   const { nodes = url === undefined ? [] : [addressOf(url.host, url.port)], bucket = url?.bucket ?? 0 } = options;
   const { user = url?.user, password = url?.password, tls = url?.isTls ?? false } = options;
@@ -71,9 +71,9 @@ export async function connectWith(machine: Machine, options: Omit<ConnectOptions
     throw new TorcError('invalid', 'the option bucket must be an integer from 0 to 65279');
   }
   for (const level of [readLevel, writeLevel]) if (level !== undefined) checkLevel(level);
-  const setup = setupOf({ user, password, tls: tls === true ? {} : tls || undefined }, bucket);
+  const setup = connectionSetupOf({ user, password, tls: tls === true ? {} : tls || undefined }, bucket);
   const hasLogin = (user ?? password) !== undefined;
-  const endpoints = new Endpoints(machine, { seeds: nodes, setup, hasLogin, limits: DEFAULT_PIPELINE_LIMITS });
+  const endpoints = new Endpoints(platform, { seeds: nodes, setup, hasLogin, limits: DEFAULT_PIPELINE_LIMITS });
   try {
     await endpoints.begin();
   } catch (error) {
@@ -81,8 +81,8 @@ export async function connectWith(machine: Machine, options: Omit<ConnectOptions
     throw error;
   }
   const { ids = true, retryBlindWrites = false } = options;
-  const freshId = ids ? (): Uint8Array => machine.freshBytes(ID_BYTES) : undefined;
-  const channel = new RingChannel(machine, endpoints, new RetryBudget());
+  const freshId = ids ? (): Uint8Array => platform.freshBytes(ID_BYTES) : undefined;
+  const channel = new RingChannel(platform, endpoints, new RetryBudget());
   const driver = new CommandDriver(channel, { readLevel, writeLevel, freshId, retryBlindWrites });
-  return new Store(driver, machine.clock, { timeoutMs });
+  return new Store(driver, platform.clock, { timeoutMs });
 }

@@ -1,15 +1,15 @@
-/** Implements `Machine` with Node's TCP and TLS sockets, timers and random bytes. No other client file does I/O. */
+/** Implements `Platform` with Node's TCP and TLS sockets, timers and random bytes. No other client file does I/O. */
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { connect, type ConnectOpts, isIP, type LookupFunction, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { TorcError } from './api/errors.ts';
-import type { Machine } from './connection/machine.ts';
+import type { Platform } from './connection/platform.ts';
 import type { TlsOptions } from './connection/setup.ts';
 
 const LARGEST_DELAY_MS = 2 ** 31 - 1;
 const CONNECT_MS = 3000;
 
-export const MACHINE: Machine = {
+export const NODE_JS_PLATFORM: Platform = {
   clock: {
     monotonicMs: () => performance.now(),
     setTimer(delayMs, callback) {
@@ -17,7 +17,7 @@ export const MACHINE: Machine = {
       return { cancel: () => clearTimeout(timer) };
     },
   },
-  dial: dialWith(undefined),
+  dial: createDialer(undefined),
   freshBytes: (count) => randomBytes(count),
   fraction: () => Math.random(),
 };
@@ -26,7 +26,7 @@ export const MACHINE: Machine = {
  * Returns a function that opens TCP or TLS connections. If `lookup` is given, it is used instead of Node's DNS lookup.
  * If `buffer` is given, all connections read into it, instead of allocating memory for each read.
  */
-export function dialWith(lookup: LookupFunction | undefined, buffer?: Uint8Array): Machine['dial'] {
+export function createDialer(lookup: LookupFunction | undefined, buffer?: Uint8Array): Platform['dial'] {
   return (address, events, tls) => {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];
@@ -38,7 +38,7 @@ export function dialWith(lookup: LookupFunction | undefined, buffer?: Uint8Array
       },
     };
     const options = { host, port, lookup, onread };
-    const socket = (tls === undefined ? connect(options) : secured(options, tls)).setNoDelay(true);
+    const socket = (tls === undefined ? connect(options) : openTlsSocket(options, tls)).setNoDelay(true);
     let why = 'the other side closed the connection';
     socket.setTimeout(CONNECT_MS, () => {
       why =
@@ -53,7 +53,7 @@ export function dialWith(lookup: LookupFunction | undefined, buffer?: Uint8Array
     });
     socket.on('data', (chunk: Buffer) => events.data(chunk));
     socket.on('error', (error: Error) => {
-      why = problemOf(error);
+      why = socketErrorText(error);
     });
     socket.on('close', () => events.closed(why));
     return {
@@ -67,7 +67,7 @@ export function dialWith(lookup: LookupFunction | undefined, buffer?: Uint8Array
 const CONTEXTS = new WeakMap<TlsOptions, SecureContext>();
 
 /** Creates and caches the TLS context. Throws `invalid` for an unusable certificate or key. */
-export function requireUsable(tls: TlsOptions): SecureContext {
+export function requireSecureContext(tls: TlsOptions): SecureContext {
   const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((pem) => (pem === undefined ? pem : Buffer.from(pem)));
   if ((cert === undefined) !== (key === undefined)) {
     throw new TorcError('invalid', 'a client certificate and its key must be given together');
@@ -82,13 +82,13 @@ export function requireUsable(tls: TlsOptions): SecureContext {
     CONTEXTS.set(tls, context);
     return context;
   } catch (error) {
-    const why = problemOf(error as Error);
+    const why = socketErrorText(error as Error);
     throw new TorcError('invalid', `the ${part} is invalid (${why}): expected the content of a PEM file`);
   }
 }
 
 /** Opens a TLS connection, and verifies the server's certificate. */
-export function secured(
+export function openTlsSocket(
   { host = '', port, lookup, onread }: TcpSocketConnectOpts & ConnectOpts,
   tls: TlsOptions,
 ): Socket {
@@ -98,7 +98,7 @@ export function secured(
     port,
     lookup,
     ...(onread && { onread }),
-    secureContext: CONTEXTS.get(tls) ?? requireUsable(tls),
+    secureContext: CONTEXTS.get(tls) ?? requireSecureContext(tls),
     // An IP address must not be sent as a server name (RFC 6066), but the certificate is still checked against it.
     servername: isIP(name) === 0 ? name : '',
     checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
@@ -109,7 +109,7 @@ export function secured(
  * Returns a readable message. OpenSSL's own messages mention its source files, and the error for a host name with
  * several addresses has an empty message.
  */
-export function problemOf(error: Error): string {
+export function socketErrorText(error: Error): string {
   if ('library' in error && 'reason' in error) return `TLS: ${String(error.reason)}`;
-  return error instanceof AggregateError ? (error.errors as Error[]).map(problemOf).join(', ') : error.message;
+  return error instanceof AggregateError ? (error.errors as Error[]).map(socketErrorText).join(', ') : error.message;
 }

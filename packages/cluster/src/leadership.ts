@@ -42,44 +42,44 @@
  *   reused as soon as it returns.
  */
 import { assert } from '@torc/base/assert';
-import { HandOvers } from './balancing/hand-overs.ts';
+import { HandOverScheduler } from './balancing/hand-over-scheduler.ts';
 import { BacklogKeeper } from './replication/catch-up/backlog-keeper.ts';
 import { CatchUpSender } from './replication/catch-up/catch-up-sender.ts';
 import type { ChangeRange } from './replication/changes.ts';
 import { ProtocolContext, type ProtocolParts } from './replication/protocol-context.ts';
-import { Backlog, type BacklogEntry, type History } from './replication/backlog.ts';
+import { Backlog, type BacklogEntry, type BacklogHistory } from './replication/backlog.ts';
 import { type EarlierAttempt, NO_REPLY } from './replication/request-log.ts';
 import { Elections } from './replication/election/elections.ts';
 import { Follower } from './replication/follower/follower.ts';
 import { PartitionSplit } from './replication/partition-split.ts';
-import { Hints } from './hints/hints.ts';
-import { entryRequests } from './replication/leader/entry-requests.ts';
+import { HintedHandoff } from './hints/hinted-handoff.ts';
+import { requestsForEntry } from './replication/leader/entry-requests.ts';
 import { Leader } from './replication/leader/leader.ts';
 import type { LeaderState } from './replication/leader/leader-state.ts';
-import { horizonOf, type PartitionMark, type QuietSpan } from './replication/marks.ts';
-import type { RequestId, Hint, IdentifiedReply, KeptReply, Message } from './replication/messages.ts';
-import { type Notice, ackOf, type Sent } from './replication/outbox.ts';
-import { type Overview, overviewOf } from './replication/overview.ts';
-import { NOWHERE } from './replication/position.ts';
+import { horizonOf, type PersistedPartitionState, type UnchangedLogRange } from './replication/persisted-state.ts';
+import type { RequestId, Hint, IdentifiedReply, SavedReply, Message } from './replication/messages.ts';
+import { type ProtocolNotice, ackOf, type OutgoingMessage } from './replication/outbox.ts';
+import { type ReplicationOverview, overviewOf } from './replication/overview.ts';
+import { ZERO_POSITION } from './replication/position.ts';
 import { type Placement, Replica } from './replication/replica.ts';
 import { ReplicaMaintenance } from './replication/replica-maintenance.ts';
 import { compareTerms, type Term } from './replication/term.ts';
 
 /** A partition's state as read from disk at startup. */
 export interface StoredPartition {
-  readonly mark: PartitionMark;
+  readonly mark: PersistedPartitionState;
   /** The log entries after the last one that this replica knows to be committed, in log order. */
   readonly backlog: readonly BacklogEntry[];
   /**
    * A range of positions in the replication log in which no change to this partition was committed. The node saves this
    * range during a clean shutdown.
    */
-  readonly quiet?: QuietSpan | undefined;
+  readonly quiet?: UnchangedLogRange | undefined;
   /**
    * Keys of committed changes, read from the commit log. They let a lagging follower catch up without comparing its
    * records with the leader's.
    */
-  readonly history?: History | undefined;
+  readonly history?: BacklogHistory | undefined;
   /**
    * A digest of the replica's records. It is present only if the records were not written through the replication log,
    * because they were restored from a backup or written by a release without leader-based replication.
@@ -87,17 +87,17 @@ export interface StoredPartition {
   readonly base?: number;
 }
 
-export interface EarlierRequest {
+export interface RetryLookup {
   readonly was: EarlierAttempt['was'];
   readonly number: number;
-  readonly reply: KeptReply;
+  readonly reply: SavedReply;
 }
 
 export class Leadership {
   readonly maintenance: ReplicaMaintenance;
-  readonly handOvers: HandOvers;
+  readonly handOvers: HandOverScheduler;
   readonly split: PartitionSplit;
-  readonly hints: Hints;
+  readonly hints: HintedHandoff;
   readonly #context: ProtocolContext;
   readonly #leader: Leader;
   readonly #follower: Follower;
@@ -114,10 +114,10 @@ export class Leadership {
     );
     this.#elections = new Elections(context, this.#leader, this.#follower);
     this.#backlogs = new BacklogKeeper(context, this.#leader);
-    this.handOvers = new HandOvers(context, this.#leader);
+    this.handOvers = new HandOverScheduler(context, this.#leader);
     this.maintenance = new ReplicaMaintenance(context, this.#leader, this.#follower, () => this.handOvers.wake());
     this.split = new PartitionSplit(context, this.#leader, this.maintenance);
-    this.hints = new Hints(context, this.#leader, hints);
+    this.hints = new HintedHandoff(context, this.#leader, hints);
   }
 
   /**
@@ -129,25 +129,26 @@ export class Leadership {
    */
   place(partition: number, placement: Placement, found: StoredPartition | 'new' | undefined, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    const { copies, node, placements, replicas } = this.#context;
+    const { store, node, placements, replicas } = this.#context;
     const known = replicas.get(partition);
     if ((placements.get(partition)?.number ?? -1) >= placement.number) return;
     placements.set(partition, placement);
     const kind = known?.role.kind;
     const goesOn = known !== undefined && (this.split.takeResigned(known) || kind === 'leader' || kind === 'candidate');
     if (known !== undefined) {
-      this.#leader.stepDown(known, this.#heirUnder(partition, placement));
+      this.#leader.stepDown(known, this.#successorUnder(partition, placement));
       this.#context.stopFollowing(known, this.#context.options.leaseMs);
     }
     if (!placement.replicas.some((replica) => replica.node === node)) {
-      if (known !== undefined) copies.drop(partition);
+      if (known !== undefined) store.drop(partition);
       replicas.delete(partition);
       return;
     }
-    const replica = known ?? new Replica(partition, placement, this.#context.stamp(), new Backlog(copies, NOWHERE));
+    const replica =
+      known ?? new Replica(partition, placement, this.#context.stamp(), new Backlog(store, ZERO_POSITION));
     replica.placement = placement;
     replicas.set(partition, replica);
-    if (known === undefined) this.#begin(replica, found);
+    if (known === undefined) this.#initReplica(replica, found);
     // If this node was the leader or a candidate under the previous replica set, start an election immediately. The
     // node need not wait for its own leader lease to expire, because that lease only stops followers from voting for
     // other nodes.
@@ -191,7 +192,7 @@ export class Leadership {
     return role?.kind === 'follower' ? role.term : undefined;
   }
 
-  get overview(): Overview {
+  get overview(): ReplicationOverview {
     return overviewOf(this.#context);
   }
 
@@ -204,7 +205,7 @@ export class Leadership {
    * qualify, because writes commit without waiting for it and it may be stale. Neither does a replica that a full copy
    * is overwriting, because it may have only a part of a collection.
    */
-  hasCopy(partition: number): boolean {
+  hasCompleteReplica(partition: number): boolean {
     const replica = this.#context.replicas.get(partition);
     if (replica?.counts(this.#context.node) !== true) return false;
     const { copy, role } = replica;
@@ -229,7 +230,7 @@ export class Leadership {
 
   receive(from: number, message: Message, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#take(from, message);
+    this.#dispatch(from, message);
   }
 
   /**
@@ -238,7 +239,9 @@ export class Leadership {
    */
   get isIdle(): boolean {
     const { mayLackLeaders, outbox } = this.#context;
-    return !mayLackLeaders && !outbox.owesRepeat && this.#leader.isIdle && this.handOvers.isIdle && this.hints.isEmpty;
+    return (
+      !mayLackLeaders && !outbox.hasAckToResend && this.#leader.isIdle && this.handOvers.isIdle && this.hints.isEmpty
+    );
   }
 
   /**
@@ -292,8 +295,8 @@ export class Leadership {
    * replicas is incomplete, and infinite if the node has no replicas.
    */
   get lowestHorizon(): number {
-    const copies = [...this.#context.replicas.values()].map(({ copy }) => copy);
-    return copies.reduce((least, copy) => Math.min(least, copy.state === 'whole' ? horizonOf(copy) : 0), Infinity);
+    const store = [...this.#context.replicas.values()].map(({ copy }) => copy);
+    return store.reduce((min, copy) => Math.min(min, copy.state === 'whole' ? horizonOf(copy) : 0), Infinity);
   }
 
   durable(batch: number, nowMs: number): void {
@@ -301,7 +304,7 @@ export class Leadership {
     this.#leader.durable(batch);
     this.#follower.durable(batch);
     const { node, outbox } = this.#context;
-    for (const message of outbox.release(batch, node)) this.#take(node, message);
+    for (const message of outbox.release(batch, node)) this.#dispatch(node, message);
   }
 
   /**
@@ -317,15 +320,15 @@ export class Leadership {
 
   /** Whether commands may run here now. Otherwise the host holds or forwards them. */
   canRun(partition: number): boolean {
-    return this.#ledAt(partition)?.runsCommands === true;
+    return this.#leaderStateOf(partition)?.runsCommands === true;
   }
 
   /**
    * Whether this node is the partition's active leader and has recently been acknowledged by a majority of the
    * replicas.
    */
-  isFollowed(partition: number): boolean {
-    const state = this.#ledAt(partition);
+  hasRecentQuorum(partition: number): boolean {
+    const state = this.#leaderStateOf(partition);
     if (state?.runsCommands !== true) return false;
     const { nowMs, options, timeouts } = this.#context;
     const confirmedMs = state.group?.confirmedMs ?? Number.NEGATIVE_INFINITY;
@@ -341,10 +344,14 @@ export class Leadership {
     partition: number,
     changes: ChangeRange,
     id?: RequestId,
-    reply?: KeptReply,
+    reply?: SavedReply,
     others?: readonly IdentifiedReply[],
   ): number {
-    return this.#leader.append(this.#mustLead(partition), changes, entryRequests(partition, id, reply, others));
+    return this.#leader.append(
+      this.#requireLeaderState(partition),
+      changes,
+      requestsForEntry(partition, id, reply, others),
+    );
   }
 
   /**
@@ -353,8 +360,8 @@ export class Leadership {
    * - `done`: it has been executed. Its saved reply, if any, may be sent once log index `number` is committed.
    * - `lost`: the outcome is unknown, because the record of executed requests does not reach back far enough.
    */
-  earlier(partition: number, id: RequestId, firstSent: number): EarlierRequest {
-    const { replica, term } = this.#mustLead(partition);
+  lookUpRetry(partition: number, id: RequestId, firstSent: number): RetryLookup {
+    const { replica, term } = this.#requireLeaderState(partition);
     const found = this.#context.flaws.requestsForgotten
       ? ({ was: 'new' } as const)
       : replica.requests.find(id, firstSent);
@@ -371,7 +378,7 @@ export class Leadership {
    * `token` identifies that notification.
    */
   whenWritten(partition: number, number: number, token: number): void {
-    this.#leader.wait(this.#mustLead(partition), number, token);
+    this.#leader.wait(this.#requireLeaderState(partition), number, token);
   }
 
   /**
@@ -383,11 +390,12 @@ export class Leadership {
    */
   whenRead(partition: number, number: number, token: number, isStrict: boolean, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    const state = this.#mustLead(partition);
-    const isSure = this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leader.hasLease(state, nowMs));
+    const state = this.#requireLeaderState(partition);
+    const canReadUnderLease =
+      this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leader.hasLease(state, nowMs));
     // Wait at most for this partition's last write. All partitions share one sequence of log indexes, so a higher
     // `number` may belong to another partition's entry, which this partition's followers would never receive.
-    this.#leader.wait(state, isSure ? Math.min(number, state.touched) : this.#leader.confirm(state), token);
+    this.#leader.wait(state, canReadUnderLease ? Math.min(number, state.touched) : this.#leader.confirm(state), token);
   }
 
   /**
@@ -395,8 +403,8 @@ export class Leadership {
    * leader and to have held the leader lease at time `askedMs`. `askedMs` may be any time between the read's arrival
    * and now.
    */
-  isSure(partition: number, askedMs: number): boolean {
-    const state = this.#ledAt(partition);
+  canReadUnderLease(partition: number, askedMs: number): boolean {
+    const state = this.#leaderStateOf(partition);
     return (
       state?.runsCommands === true && (this.#leader.hasLease(state, askedMs) || this.#context.flaws.readsUnconfirmed)
     );
@@ -407,7 +415,7 @@ export class Leadership {
    * term, returns the term's first index.
    */
   lastAppendOf(partition: number): number {
-    return this.#mustLead(partition).touched;
+    return this.#requireLeaderState(partition).touched;
   }
 
   /**
@@ -415,7 +423,7 @@ export class Leadership {
    * index. Returns an empty list if this node does not lead the partition.
    */
   replicasWith(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
-    const state = this.#ledAt(partition);
+    const state = this.#leaderStateOf(partition);
     return state === undefined ? [] : this.#leader.replicasWith(state, number);
   }
 
@@ -432,7 +440,7 @@ export class Leadership {
    * them.
    */
   handOver(partition: number, successor: number): void {
-    const state = this.#ledAt(partition);
+    const state = this.#leaderStateOf(partition);
     if (state !== undefined) this.#leader.handOver(state, successor);
   }
 
@@ -441,18 +449,18 @@ export class Leadership {
     this.#context.nowMs = nowMs;
     this.#leader.flush();
     this.#context.outbox.sendAcks(nowMs + this.#context.options.leaseMs / 2);
-    this.#context.outbox.seal(this.#context.copies.batch);
+    this.#context.outbox.seal(this.#context.store.batch);
   }
 
-  takeMessages(): readonly Sent[] {
+  takeMessages(): readonly OutgoingMessage[] {
     return this.#context.outbox.takeSent();
   }
 
-  takeNotices(): readonly Notice[] {
+  takeNotices(): readonly ProtocolNotice[] {
     return this.#context.outbox.takeNotices();
   }
 
-  #take(from: number, message: Message): void {
+  #dispatch(from: number, message: Message): void {
     switch (message.type) {
       case 'append':
         if (message.receipt !== undefined) this.#leader.onAck(from, ackOf(message.receipt));
@@ -471,15 +479,16 @@ export class Leadership {
    * caught-up follower that has a vote in the new set. Returns `undefined` if there is none, or if this node keeps its
    * vote.
    */
-  #heirUnder(partition: number, { replicas }: Placement): number | undefined {
+  #successorUnder(partition: number, { replicas }: Placement): number | undefined {
     const counted = replicas.filter(({ counts }) => counts).map(({ node }) => node);
     if (counted.includes(this.#context.node)) return undefined;
     return counted.find((node) => this.#leader.streamTo(node)?.isCaughtUp(partition));
   }
 
-  #begin(replica: Replica, found: StoredPartition | 'new' | undefined): void {
-    const { copies, graceEndMs, node, options } = this.#context;
-    if (found === 'new') replica.copy = { state: 'whole', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
+  #initReplica(replica: Replica, found: StoredPartition | 'new' | undefined): void {
+    const { store, graceEndMs, node, options } = this.#context;
+    if (found === 'new')
+      replica.copy = { state: 'whole', at: ZERO_POSITION, commit: ZERO_POSITION, horizon: 0, stream: undefined };
     else if (found !== undefined) replica.restore(found.mark, found.backlog, found.quiet, found.history);
     replica.base = found === 'new' || found?.base === undefined ? 0 : found.base;
     this.#context.mayLackLeaders = true;
@@ -487,15 +496,15 @@ export class Leadership {
       kind: 'leaderless',
       dueMs: Math.max(graceEndMs, this.#context.nowMs) + options.leaseMs * replica.rank(node),
     };
-    copies.markPartition(replica.partition, replica.mark);
+    store.markPartition(replica.partition, replica.mark);
   }
 
-  #ledAt(partition: number): LeaderState | undefined {
+  #leaderStateOf(partition: number): LeaderState | undefined {
     return this.#leader.byPartition.get(partition);
   }
 
-  #mustLead(partition: number): LeaderState {
-    const state = this.#ledAt(partition);
+  #requireLeaderState(partition: number): LeaderState {
+    const state = this.#leaderStateOf(partition);
     assert(state !== undefined, 'I8: commands run only at the leader');
     return state;
   }

@@ -10,12 +10,12 @@
  * A command must not have two objects for the same key while it changes one of them.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { cutRange } from '@torc/base/slab';
-import { BrokenCollection } from './pages/broken-collection.ts';
-import { FIELDS_AT, Head, readPageNumber, writePageNumber } from './pages/head.ts';
-import { OWNER_PAGE, type PageStore } from './pages/page-store.ts';
-import { EMPTY, Span } from './pages/span.ts';
-import { checkedPages } from './tree/check.ts';
+import { allocateSlabRange } from '@torc/base/slab';
+import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
+import { HEAD_FIELDS_OFFSET, CollectionHead, readPageNumber, writePageNumber } from './pages/head.ts';
+import { OWNER_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
+import { EMPTY_SPAN, Span } from './pages/span.ts';
+import { verifyAndListPages } from './tree/check.ts';
 import type { Subtree } from './tree/cursor.ts';
 import { freeOverflows, keyOf } from './tree/entry.ts';
 import { Node } from './tree/node.ts';
@@ -29,13 +29,13 @@ interface Detached extends Subtree {
 const DETACHED_BYTES = 12;
 
 export class Collection {
-  readonly head: Head;
+  readonly head: CollectionHead;
   /** Whether the key had no value. It gets one only if the collection is edited. */
   readonly isNew: boolean;
   readonly #trees: Tree[] = [];
 
   constructor(store: PageStore, head: ByteRange, isNew: boolean) {
-    this.head = new Head(store, head);
+    this.head = new CollectionHead(store, head);
     this.isNew = isNew;
   }
 
@@ -45,7 +45,7 @@ export class Collection {
 
   tree(index: number): Tree {
     const trees = this.#trees;
-    if (index >= this.head.treeCount) throw new BrokenCollection('a tree is missing');
+    if (index >= this.head.treeCount) throw new DamagedCollectionError('a tree is missing');
     while (trees.length <= index) {
       trees.push(
         new Tree(new Root(this.head, trees.length === 0 ? undefined : (trees[trees.length - 1] as Tree).root)),
@@ -57,13 +57,13 @@ export class Collection {
   /** Returns `length` bytes of the type's own fields. They are zero in a new collection. */
   field(offset: number, length: number): Span {
     const { bytes, words, start } = this.head.content();
-    return new Span(bytes, start + FIELDS_AT + offset, start + FIELDS_AT + offset + length, words);
+    return new Span(bytes, start + HEAD_FIELDS_OFFSET + offset, start + HEAD_FIELDS_OFFSET + offset + length, words);
   }
 
   /** Overwrites a part of the type's own fields. */
   setField(offset: number, value: Span): void {
     const { head } = this;
-    const at = head.splice(FIELDS_AT + offset, value.length, value.length);
+    const at = head.splice(HEAD_FIELDS_OFFSET + offset, value.length, value.length);
     value.copyTo(head.journal.bytes, head.journal.words, at);
   }
 
@@ -114,22 +114,22 @@ export class Collection {
     const { head } = this;
     if (head.identity === undefined) return;
     for (let index = 0; index < head.treeCount; index += 1) if (this.tree(index).count > 0) return;
-    head.freePage(OWNER_PAGE, 0);
+    head.freePage(OWNER_PAGE_NUMBER, 0);
   }
 
   /**
    * Yields the number of every page except the owner page, including detached ones, and verifies the structure on the
-   * way. Throws a `BrokenCollection` at the first fault.
+   * way. Throws a `DamagedCollectionError` at the first fault.
    */
   *pages(): Generator<number> {
     for (let index = 0; index < this.head.treeCount; index += 1) {
-      yield* checkedPages(new Node(this.tree(index).root).openRoot());
+      yield* verifyAndListPages(new Node(this.tree(index).root).openRoot());
     }
     const stack = this.#detachedTree();
     const cursor = stack.cursor();
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
       const { page, level, count } = decodeDetached(cursor.value());
-      yield* checkedPages(new Node(stack.root).openPage(page, level, count));
+      yield* verifyAndListPages(new Node(stack.root).openPage(page, level, count));
     }
   }
 
@@ -138,18 +138,19 @@ export class Collection {
   }
 
   #pushDetached({ treeIndex, level, page, count }: Detached): void {
-    const { bytes, words, start, end } = cutRange(DETACHED_BYTES);
+    const { bytes, words, start, end } = allocateSlabRange(DETACHED_BYTES);
     bytes[start] = treeIndex;
     bytes[start + 1] = level;
     writePageNumber(words, start + 2, page);
     words.setUint32(start + 8, count, true);
     const stack = this.#detachedTree();
-    stack.insertAt(stack.count, EMPTY, new Span(bytes, start, end, words));
+    stack.insertAt(stack.count, EMPTY_SPAN, new Span(bytes, start, end, words));
   }
 }
 
 function decodeDetached({ bytes, words, start, length }: Span): Detached {
-  if (length !== DETACHED_BYTES || words === undefined) throw new BrokenCollection('a detached subtree is invalid');
+  if (length !== DETACHED_BYTES || words === undefined)
+    throw new DamagedCollectionError('a detached subtree is invalid');
   return {
     treeIndex: bytes[start] as number,
     level: bytes[start + 1] as number,

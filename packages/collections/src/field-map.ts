@@ -8,8 +8,8 @@
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { KeyBuffer } from './key-buffer.ts';
-import type { Head } from './pages/head.ts';
-import { EMPTY, type Span } from './pages/span.ts';
+import type { CollectionHead } from './pages/head.ts';
+import { EMPTY_SPAN, type Span } from './pages/span.ts';
 import type { Cursor } from './tree/cursor.ts';
 import type { Tree } from './tree/tree.ts';
 
@@ -23,7 +23,7 @@ export class FieldMap {
   /** Moves by rank. `field`, `value`, `replace` and `remove` apply to its entry. */
   readonly cursor: Cursor;
   readonly #tree: Tree;
-  readonly #head: Head;
+  readonly #head: CollectionHead;
   /** The hash value of the field that was last passed to `find`. */
   #hash = 0;
 
@@ -102,7 +102,7 @@ export class FieldMap {
       return 0;
     }
     let lastHash = -1;
-    let isAtEntry = from <= MAX_HASH && cursor.seek(keyOf(from, EMPTY));
+    let isAtEntry = from <= MAX_HASH && cursor.seek(keyOf(from, EMPTY_SPAN));
     for (let visited = 0; isAtEntry; visited += 1, isAtEntry = cursor.next()) {
       const { bytes, start } = cursor.key();
       const hash = readU32BigEndian(bytes, start);

@@ -2,10 +2,10 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { Span } from './pages/span.ts';
 
-const KEPT_BYTES = 1024;
+const BUFFER_BYTES = 1024;
 
 export class KeyBuffer {
-  readonly #kept = ByteRange.of(new Uint8Array(KEPT_BYTES));
+  readonly #buffer = ByteRange.of(new Uint8Array(BUFFER_BYTES));
 
   /**
    * Returns a key that starts with `leadingBytes` for the caller to fill, followed by `name`. It starts at offset 0,
@@ -13,7 +13,7 @@ export class KeyBuffer {
    */
   keyOf(leadingBytes: number, name: Span): Span {
     const length = leadingBytes + name.end - name.start;
-    const { bytes, words } = length <= KEPT_BYTES ? this.#kept : ByteRange.of(new Uint8Array(length));
+    const { bytes, words } = length <= BUFFER_BYTES ? this.#buffer : ByteRange.of(new Uint8Array(length));
     name.copyTo(bytes, words, leadingBytes);
     return new Span(bytes, 0, length, words);
   }

@@ -1,13 +1,14 @@
 /** Costs in very large collections, and after many cycles. `TORC_TREE_ELEMENTS` sets the size. */
 import { describe, test } from 'node:test';
-import { assertFlatCycles, assertLogarithmic } from './costs.ts';
+import { assertConstantCycleCost, assertLogarithmicCost } from './costs.ts';
 
 const SIZE = Number(process.env['TORC_TREE_ELEMENTS'] ?? 1_000_000);
 
 describe('the costs of large collections', () => {
   test(`operations on ${SIZE} elements cost at most 3 times those on 100,000`, (context) => {
-    for (const line of assertLogarithmic(100_000, SIZE, 3)) context.diagnostic(line);
+    for (const line of assertLogarithmicCost(100_000, SIZE, 3)) context.diagnostic(line);
   });
 
-  test('the cost of an add and a remove does not grow over a million cycles', () => assertFlatCycles(1000, 1_000_000));
+  test('the cost of an add and a remove does not grow over a million cycles', () =>
+    assertConstantCycleCost(1000, 1_000_000));
 });

@@ -1,11 +1,11 @@
 /** A short form of `costs.deep.test.ts`. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { assertFlatCycles, assertLogarithmic, rangeRemovalCost } from './costs.ts';
+import { assertConstantCycleCost, assertLogarithmicCost, rangeRemovalCost } from './costs.ts';
 
 describe('the costs of collections', () => {
   test('operations on ten times as many elements cost at most twice as much', () => {
-    assertLogarithmic(2000, 20_000, 2);
+    assertLogarithmicCost(2000, 20_000, 2);
   });
 
   test('removing a range of 8,000 members needs under 800 page lookups and 30,000 written bytes', () => {
@@ -13,5 +13,5 @@ describe('the costs of collections', () => {
     assert.ok(lookups < 800 && bytes < 30_000, `${lookups} lookups and ${bytes} bytes`);
   });
 
-  test('the cost of an add and a remove does not grow over 6,000 cycles', () => assertFlatCycles(500, 6000));
+  test('the cost of an add and a remove does not grow over 6,000 cycles', () => assertConstantCycleCost(500, 6000));
 });

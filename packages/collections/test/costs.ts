@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { LIST } from '@torc/base/record/value-type';
 import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
-import { EMPTY, Span } from '../src/pages/span.ts';
+import { EMPTY_SPAN, Span } from '../src/pages/span.ts';
 import { DEFAULT_TREE_SIZES } from '../src/pages/tree-sizes.ts';
 import { shapeOf } from '../src/shape.ts';
-import { collectSortedSet, SORTED_SET_SHAPE, SortedSet } from '../src/types/sorted-set.ts';
+import { freeDetachedMembers, SORTED_SET_SHAPE, SortedSet } from '../src/types/sorted-set.ts';
 import { MemoryStore } from './memory-store.ts';
 
 /** Averages for one operation. The lookups include the head. */
@@ -68,7 +68,7 @@ function assertAtMost(factor: number, cost: Cost, base: Cost, name: string): voi
 }
 
 /** Checks that each operation costs at most `factor` times as much at the larger size. Returns the costs as text. */
-export function assertLogarithmic(smallSize: number, largeSize: number, factor: number): string[] {
+export function assertLogarithmicCost(smallSize: number, largeSize: number, factor: number): string[] {
   const small = costsAt(smallSize);
   const shown = ({ lookups, bytes }: Cost): string => `${lookups.toFixed(1)} lookups and ${bytes.toFixed(0)} bytes`;
   return Array.from(costsAt(largeSize), ([name, cost]) => {
@@ -101,7 +101,7 @@ function walkBack(set: SortedSet, rank: number, count: number): void {
 
 function listPopCost(size: number): Cost {
   const store = new MemoryStore(DEFAULT_TREE_SIZES, shapeOf(LIST, 1));
-  fill(store, size, (collection, number) => collection.tree(0).insertAt(number, EMPTY, memberOf(number)));
+  fill(store, size, (collection, number) => collection.tree(0).insertAt(number, EMPTY_SPAN, memberOf(number)));
   return costOf(store, SAMPLES, (collection) => collection.tree(0).removeRange(0, 1));
 }
 
@@ -111,7 +111,7 @@ export function rangeRemovalCost(size: number): Cost {
   fill(store, size, (collection, number) => new SortedSet(collection).set(memberOf(number), number));
   const cost = costOf(store, 1, (collection) => new SortedSet(collection).removeRange(size / 4, size / 2));
   assert.equal(new SortedSet(store.open()).score(memberOf(size / 2)), undefined);
-  while (store.open().hasDetached) store.run(collectSortedSet);
+  while (store.open().hasDetached) store.run(freeDetachedMembers);
   assert.equal(store.open().tree(1).count, size / 2);
   store.check();
   return cost;
@@ -130,7 +130,7 @@ const CYCLES = {
 };
 
 /** Checks that the last tenth of many cycles costs as little as the second, and that the set has no more pages. */
-export function assertFlatCycles(size: number, cycles: number): void {
+export function assertConstantCycleCost(size: number, cycles: number): void {
   for (const [name, cycle] of Object.entries(CYCLES)) {
     const random = new SimRandom(name);
     const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);

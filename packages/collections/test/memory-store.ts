@@ -4,10 +4,16 @@ import { ByteRange } from '@torc/base/byte-range';
 import { LIST } from '@torc/base/record/value-type';
 import { Collection } from '../src/collection.ts';
 import { Draft } from '../src/pages/draft.ts';
-import { Journal } from '../src/pages/journal.ts';
-import { type CollectionId, type Identity, OWNER_KIND, OWNER_PAGE, type PageStore } from '../src/pages/page-store.ts';
+import { DraftJournal } from '../src/pages/draft-journal.ts';
+import {
+  type CollectionId,
+  type CollectionIdentity,
+  OWNER_PAGE_KIND,
+  OWNER_PAGE_NUMBER,
+  type PageStore,
+} from '../src/pages/page-store.ts';
 import type { TreeSizes } from '../src/pages/tree-sizes.ts';
-import { type Shape, shapeOf } from '../src/shape.ts';
+import { type CollectionShape, shapeOf } from '../src/shape.ts';
 
 export class MemoryStore implements PageStore {
   readonly sizes: TreeSizes;
@@ -16,11 +22,11 @@ export class MemoryStore implements PageStore {
   lookups = 0;
   /** The size of all new pages and splices that were applied. */
   writtenBytes = 0;
-  readonly #journal = new Journal();
+  readonly #journal = new DraftJournal();
   readonly #pending = new Map<number, Draft | undefined>();
   #pendingHead: Draft | undefined;
 
-  constructor(sizes: TreeSizes, shape: Shape = shapeOf(LIST, 2)) {
+  constructor(sizes: TreeSizes, shape: CollectionShape = shapeOf(LIST, 2)) {
     this.sizes = sizes;
     this.head = shape.emptyHead;
   }
@@ -56,7 +62,7 @@ export class MemoryStore implements PageStore {
   /** Verifies the structure, and that exactly the reachable pages exist. */
   check(): void {
     const collection = this.open();
-    const reachable = [...(collection.head.identity === undefined ? [] : [OWNER_PAGE]), ...collection.pages()];
+    const reachable = [...(collection.head.identity === undefined ? [] : [OWNER_PAGE_NUMBER]), ...collection.pages()];
     const ascending = (a: number, b: number): number => a - b;
     assert.deepEqual(reachable.sort(ascending), [...this.pages.keys()].sort(ascending));
   }
@@ -89,10 +95,10 @@ export class MemoryStore implements PageStore {
     return (this.#pendingHead ??= new Draft(this.#journal, content));
   }
 
-  identify(): Identity {
+  identify(): CollectionIdentity {
     const identity = { position: 7, actor: 1, stamp: 2 ** 40, seed0: 11, seed1: -13 };
-    const { bytes, start } = this.create(identity, OWNER_PAGE, 1);
-    bytes[start] = OWNER_KIND;
+    const { bytes, start } = this.create(identity, OWNER_PAGE_NUMBER, 1);
+    bytes[start] = OWNER_PAGE_KIND;
     return identity;
   }
 

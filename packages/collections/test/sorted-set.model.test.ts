@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
-import { EMPTY, Span } from '../src/pages/span.ts';
+import { EMPTY_SPAN, Span } from '../src/pages/span.ts';
 import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES, type TreeSizes } from '../src/pages/tree-sizes.ts';
-import { keyAfterScore, orderKey, readScore } from '../src/types/score.ts';
-import { collectSortedSet, SORTED_SET_SHAPE, SortedSet } from '../src/types/sorted-set.ts';
+import { keyAfterScore, scoreMemberKey, readScore } from '../src/types/score.ts';
+import { freeDetachedMembers, SORTED_SET_SHAPE, SortedSet } from '../src/types/sorted-set.ts';
 import { MemoryStore } from './memory-store.ts';
 
 type Entry = readonly [member: string, score: number];
@@ -54,7 +54,7 @@ class Model {
       this.#scores.set(member, score);
     } else if (kind < 86) assert.equal(set.delete(span(member)), this.#scores.delete(member));
     else if (kind < 95) {
-      if (set.collection.hasDetached) collectSortedSet(set.collection);
+      if (set.collection.hasDetached) freeDetachedMembers(set.collection);
     } else if (set.count > 0) {
       const first = random.below(set.count);
       const count = kind < 99 ? 1 : 1 + random.below(set.count - first);
@@ -104,7 +104,7 @@ function runModel(sizes: TreeSizes, seed: number): void {
     if (collection.tree(1).count > collection.tree(0).count) staleRounds += 1;
   }
   assert.ok(staleRounds > 0, 'the index never had a stale entry');
-  while (store.open().hasDetached) store.run(collectSortedSet);
+  while (store.open().hasDetached) store.run(freeDetachedMembers);
   model.compare(new SortedSet(store.open()));
   assert.equal(store.open().tree(1).count, model.entries.length);
   store.check();
@@ -113,13 +113,14 @@ function runModel(sizes: TreeSizes, seed: number): void {
 describe('sorted sets', () => {
   test('encoded scores sort as the numbers do, and -0 is 0', () => {
     for (const [at, score] of ASCENDING.entries()) {
-      const key = orderKey(score, span('\xff\xff')).copy();
+      const key = scoreMemberKey(score, span('\xff\xff')).copy();
       const after = keyAfterScore(score).copy();
       assert.equal(readScore(key), score);
       assert.ok(key.compare(after) < 0, `${score}`);
-      for (const higher of ASCENDING.slice(at + 1)) assert.ok(after.compare(orderKey(higher, EMPTY)) <= 0, `${score}`);
+      for (const higher of ASCENDING.slice(at + 1))
+        assert.ok(after.compare(scoreMemberKey(higher, EMPTY_SPAN)) <= 0, `${score}`);
     }
-    assert.equal(readScore(orderKey(-0, EMPTY)), 0);
+    assert.equal(readScore(scoreMemberKey(-0, EMPTY_SPAN)), 0);
   });
 
   test('a small sorted set is encoded as the format documentation describes', () => {

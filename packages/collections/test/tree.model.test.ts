@@ -5,8 +5,8 @@ import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
 import { FieldMap } from '../src/field-map.ts';
-import { BrokenCollection } from '../src/pages/broken-collection.ts';
-import { EMPTY, Span } from '../src/pages/span.ts';
+import { DamagedCollectionError } from '../src/pages/damaged-collection-error.ts';
+import { EMPTY_SPAN, Span } from '../src/pages/span.ts';
 import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES, type TreeSizes } from '../src/pages/tree-sizes.ts';
 import type { Tree } from '../src/tree/tree.ts';
 import { MemoryStore } from './memory-store.ts';
@@ -47,7 +47,7 @@ function editSorted(collection: Collection, model: Entry[], random: SimRandom, g
   assert.equal(cursor.seek(span(key)), rank < model.length);
   assert.deepEqual([cursor.rank(), tree.rankOf(span(key))], [rank, rank]);
   // The cursor must survive an edit of the other tree.
-  collection.tree(1).insertAt(0, EMPTY, span('other'));
+  collection.tree(1).insertAt(0, EMPTY_SPAN, span('other'));
   if (rank < model.length) assert.equal(text(cursor.key()), model[rank]?.[0]);
   collection.tree(1).removeRange(0, 1);
   if (random.below(4) < (grows ? 3 : 1)) {
@@ -65,7 +65,7 @@ function editList(collection: Collection, model: Entry[], random: SimRandom, gro
   const rank = [0, model.length, random.below(model.length + 1)][random.below(3)] as number;
   const value = drawValue(random);
   if (model.length === 0 || random.below(5) < (grows ? 4 : 1)) {
-    tree.insertAt(rank, EMPTY, span(value));
+    tree.insertAt(rank, EMPTY_SPAN, span(value));
     model.splice(rank, 0, ['', value]);
     return;
   }
@@ -104,7 +104,7 @@ function compareWithArray(sizes: TreeSizes, seed: number, edit: typeof editList)
   store.run((collection) => {
     collection.trim(0, 0, model.length);
     while (collection.hasDetached) collection.freeDetached();
-    collection.setField(0, EMPTY);
+    collection.setField(0, EMPTY_SPAN);
     collection.releaseIfEmpty();
   });
   assert.equal(store.pages.size, 0);
@@ -153,7 +153,7 @@ describe('tree', () => {
   test('trimming a large range reads few pages', () => {
     const store = new MemoryStore(DEFAULT_TREE_SIZES);
     store.run((collection) => {
-      for (let rank = 0; rank < 30_000; rank += 1) collection.tree(0).insertAt(rank, EMPTY, span('x'.repeat(200)));
+      for (let rank = 0; rank < 30_000; rank += 1) collection.tree(0).insertAt(rank, EMPTY_SPAN, span('x'.repeat(200)));
     });
     store.lookups = 0;
     store.run((collection) => collection.trim(0, 10, 29_980));
@@ -163,30 +163,31 @@ describe('tree', () => {
 
   test('a missing or outdated page raises a damage error instead of giving an empty result', () => {
     const store = new MemoryStore(TINY_TREE_SIZES);
-    const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY, span('abc')));
+    const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY_SPAN, span('abc')));
     for (let count = 0; count < 8; count += 1) push();
     const oldHead = store.head;
     push();
     const newHead = store.head;
     store.head = oldHead;
-    assert.throws(() => entriesOf(store.open().tree(0)), BrokenCollection);
+    assert.throws(() => entriesOf(store.open().tree(0)), DamagedCollectionError);
     store.head = newHead;
     store.pages.delete(1);
     assert.throws(() => entriesOf(store.open().tree(0)), /page 1 is missing/);
-    assert.throws(() => store.check(), BrokenCollection);
+    assert.throws(() => store.check(), DamagedCollectionError);
   });
 
   test('an outdated inner page raises a damage error, even if all its leaves match it', () => {
     const store = new MemoryStore(TINY_TREE_SIZES);
     for (let count = 0; count < 120; count += 1) {
       const old = new Map(store.pages);
-      store.run((one) => one.tree(0).insertAt(count, EMPTY, span('abc')));
+      store.run((one) => one.tree(0).insertAt(count, EMPTY_SPAN, span('abc')));
       const current = new Map(store.pages);
       const outdated = [...old].filter(
         ([number, page]) => Buffer.compare((current.get(number) ?? page).view(), page.view()) !== 0,
       );
       for (const [number, page] of outdated) store.pages.set(number, page);
-      if (outdated.length > 0) assert.throws(() => entriesOf(store.open().tree(0)), BrokenCollection, `at ${count}`);
+      if (outdated.length > 0)
+        assert.throws(() => entriesOf(store.open().tree(0)), DamagedCollectionError, `at ${count}`);
       for (const [number, page] of current) store.pages.set(number, page);
     }
   });

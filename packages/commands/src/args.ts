@@ -1,13 +1,13 @@
 /** The arguments of a command, represented as byte ranges, and functions that read them. */
 import { latin1Text, printableText } from '@torc/base/bytes';
-import { cutBytes } from '@torc/base/slab';
+import { allocateSlabBytes } from '@torc/base/slab';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { type Int64, parseInt64 } from './values/int64.ts';
 
 export type CommandArgs = Pick<RespDecoder, 'bytes' | 'starts' | 'ends' | 'count'>;
 
 /** Arguments as separate values. Strings must be ASCII. */
-export type Words = readonly (string | Uint8Array)[];
+export type CommandWords = readonly (string | Uint8Array)[];
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
@@ -34,9 +34,9 @@ export function copyArgs(args: CommandArgs): CommandArgs {
 }
 
 /** Builds command arguments from separate values. The offset arrays of `spare` are reused if they are long enough. */
-export function argsFrom(words: Words, spare?: CommandArgs): CommandArgs {
+export function argsFrom(words: CommandWords, spare?: CommandArgs): CommandArgs {
   const count = words.length;
-  const bytes = cutBytes(words.reduce((sum, { length }) => sum + length, 0));
+  const bytes = allocateSlabBytes(words.reduce((sum, { length }) => sum + length, 0));
   const fits = spare !== undefined && spare.starts.length >= count;
   const { starts, ends } = fits ? spare : { starts: new Int32Array(count), ends: new Int32Array(count) };
   let at = 0;
@@ -51,7 +51,7 @@ export function argsFrom(words: Words, spare?: CommandArgs): CommandArgs {
   return { bytes, starts, ends, count };
 }
 
-export function argBytes({ starts, ends }: CommandArgs, arg: number): number {
+export function argLength({ starts, ends }: CommandArgs, arg: number): number {
   return (ends[arg] as number) - (starts[arg] as number);
 }
 
@@ -61,7 +61,11 @@ export function argText({ bytes, starts, ends }: CommandArgs, arg: number): stri
 }
 
 /** Formats an argument for display: non-ASCII bytes are escaped, and it is truncated to `maxBytes`. */
-export function shownArg({ bytes, starts, ends }: CommandArgs, arg: number, maxBytes: number = SHOWN_BYTES): string {
+export function printableArg(
+  { bytes, starts, ends }: CommandArgs,
+  arg: number,
+  maxBytes: number = SHOWN_BYTES,
+): string {
   const start = starts[arg] as number;
   return printableText(bytes, start, Math.min(ends[arg] as number, start + maxBytes));
 }
@@ -83,7 +87,7 @@ export function hasWord(args: CommandArgs, first: number, ...words: readonly str
 }
 
 /** Returns the index of an option's value, searching the name-value pairs that start at index `first`. */
-export function optionAt(args: CommandArgs, first: number, name: string): number | undefined {
+export function optionValueIndex(args: CommandArgs, first: number, name: string): number | undefined {
   for (let arg = first; arg + 1 < args.count; arg += 2) if (isWord(args, arg, name)) return arg + 1;
   return undefined;
 }

@@ -4,14 +4,14 @@
  */
 import type { CommandArgs } from './args.ts';
 import type { Call } from './call.ts';
-import { Pace } from './slicing/pace.ts';
+import { YieldPacer } from './slicing/yield-pacer.ts';
 import { runSteps, type Steps } from './slicing/sliced.ts';
 
 const MAX_FEW_ARGS = 64;
 const MAX_FEW_BYTES: number = 256 * 1024;
 
 /** `Subject` is passed to every batch. It is usually the collection that the command has opened. */
-export interface Batches<Subject = undefined> {
+export interface ArgumentBatches<Subject = undefined> {
   /** The index of the first item's first argument. The last item ends the command. */
   readonly first: number;
   /** The number of arguments of each item. */
@@ -23,18 +23,18 @@ export interface Batches<Subject = undefined> {
 }
 
 /** Whether a command can handle all these arguments without yielding. */
-export function areFew({ starts, ends, count }: CommandArgs): boolean {
+export function hasFewArgs({ starts, ends, count }: CommandArgs): boolean {
   return count <= MAX_FEW_ARGS && (ends[count - 1] as number) - (starts[0] as number) <= MAX_FEW_BYTES;
 }
 
 /** It must be the last action of a command. */
-export function runBatches<Subject>(call: Call, batches: Batches<Subject>, subject: Subject): void {
-  if (!areFew(call.args)) return runSteps(call, batchSteps(call, batches, subject));
+export function runBatches<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): void {
+  if (!hasFewArgs(call.args)) return runSteps(call, batchSteps(call, batches, subject));
   const count = batches.run(call, batches.first, call.args.count, subject);
   batches.finish?.(call, count, subject);
 }
 
-function* batchSteps<Subject>(call: Call, batches: Batches<Subject>, subject: Subject): Steps {
+function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): Steps {
   let count = 0;
   yield* eachBatch(call.args, batches, (first, end) => (count += batches.run(call, first, end, subject)));
   batches.finish?.(call, count, subject);
@@ -43,13 +43,13 @@ function* batchSteps<Subject>(call: Call, batches: Batches<Subject>, subject: Su
 /** Calls `visit` with consecutive ranges of whole items. */
 export function* eachBatch(
   { starts, ends, count }: CommandArgs,
-  { first, width }: Pick<Batches, 'first' | 'width'>,
+  { first, width }: Pick<ArgumentBatches, 'first' | 'width'>,
   visit: (first: number, end: number) => void,
 ): Steps {
-  const pace = new Pace();
+  const pace = new YieldPacer();
   let start = first;
   for (let end = first + width; end < count; end += width) {
-    if (!pace.endsStep((ends[end - 1] as number) - (starts[end - width] as number))) continue;
+    if (!pace.shouldYield((ends[end - 1] as number) - (starts[end - width] as number))) continue;
     visit(start, end);
     start = end;
     yield;

@@ -4,18 +4,18 @@
  * commands, so the hot path allocates nothing.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { cutCopy } from '@torc/base/slab';
+import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import { NextVersion, ReadView } from '@torc/node/store/views';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Denial } from './acl/rights.ts';
-import { type CommandArgs, int64At, isWord, NOT_AN_INTEGER, shownArg } from './args.ts';
+import { type CommandArgs, int64At, isWord, NOT_AN_INTEGER, printableArg } from './args.ts';
 import type { Command } from './command.ts';
 import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
 import type { ScriptContext } from './routing/script-context.ts';
-import type { Scripts } from './scripting/scripts.ts';
+import type { ScriptingState } from './scripting/scripts.ts';
 import type { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
 
@@ -27,7 +27,7 @@ export interface CommandServer {
   readonly ringHost: RingAccess | undefined;
   /** The command table, in which the commands that scripts call are looked up. */
   readonly table: { find(bytes: Uint8Array, start: number, end: number): Command | undefined };
-  readonly scripts: Scripts;
+  readonly scripts: ScriptingState;
   readonly stats: CallObserver;
   readonly scanCursors: ScanCursors;
   /** The number of batches that were rejected so far because the disk was full. */
@@ -99,7 +99,7 @@ export class Call<Server extends CommandServer = CommandServer> {
   localScriptAt: number | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
-  /** Whether the command may be abandoned with a `Restart`, along with its transaction or script. */
+  /** Whether the command may be abandoned with a `RestartSignal`, along with its transaction or script. */
   mayRunLong = true;
   /** Present while a command is started in slices. It receives the command's generator (`slicing/sliced.ts`). */
   deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;
@@ -162,11 +162,11 @@ export class Call<Server extends CommandServer = CommandServer> {
 
   /** Returns a copy of an argument. */
   copy(arg: number): Uint8Array {
-    return cutCopy(this.args.bytes, this.args.starts[arg] as number, this.args.ends[arg] as number);
+    return copyToSlab(this.args.bytes, this.args.starts[arg] as number, this.args.ends[arg] as number);
   }
 
   text(arg: number, maxBytes?: number): string {
-    return shownArg(this.args, arg, maxBytes);
+    return printableArg(this.args, arg, maxBytes);
   }
 
   isWord(arg: number, lowerCase: string): boolean {

@@ -4,14 +4,14 @@
  */
 import type { Collection } from '@torc/collections/collection';
 import { Span } from '@torc/collections/pages/span';
-import type { Shape } from '@torc/collections/shape';
+import type { CollectionShape } from '@torc/collections/shape';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
-import { countLookup, removeKey, waitForRead } from './key-access.ts';
+import { countLookup, removeKey, holdReplyForRead } from './key-access.ts';
 import { notify } from './pubsub/notify.ts';
-import { Pace } from './slicing/pace.ts';
+import { YieldPacer } from './slicing/yield-pacer.ts';
 import type { Steps } from './slicing/sliced.ts';
 
 /** An open collection takes a few KiB of memory (`docs/reference/limits.md`). */
@@ -25,16 +25,16 @@ export function* openSources<Source>(first: number, end: number, open: (arg: num
     );
   }
   const sources: Source[] = [];
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = first; arg < end; arg += 1) {
     sources.push(open(arg));
-    if (pace.endsStep(0)) yield;
+    if (pace.shouldYield(0)) yield;
   }
   return sources;
 }
 
 /** Returns `undefined` if the key has no value, and aborts the command if it has another type. */
-export function openCollection(call: Call, arg: number, shape: Shape): Collection | undefined {
+export function openCollection(call: Call, arg: number, shape: CollectionShape): Collection | undefined {
   const collection = openAnyCollection(call, arg);
   if (call.view.live && call.view.type !== shape.type) throw new CommandAborted(WRONG_TYPE);
   return collection;
@@ -50,12 +50,12 @@ export function openAnyCollection(call: Call, arg: number, db: number = call.db)
     args.ends[arg] as number,
     view,
   );
-  waitForRead(call);
+  holdReplyForRead(call);
   return collection;
 }
 
 /** Like `openCollection`, and counts a hit or a miss for INFO. */
-export function lookUpCollection(call: Call, arg: number, shape: Shape): Collection | undefined {
+export function lookUpCollection(call: Call, arg: number, shape: CollectionShape): Collection | undefined {
   const collection = openAnyCollection(call, arg);
   const { live, type } = call.view;
   countLookup(call, arg, live);
@@ -64,11 +64,11 @@ export function lookUpCollection(call: Call, arg: number, shape: Shape): Collect
 }
 
 /** Returns an empty collection without an expiry. Its first edit replaces the key's value, if there is one. */
-export function newCollection({ args, db, keyspace }: Call, arg: number, shape: Shape): Collection {
+export function newCollection({ args, db, keyspace }: Call, arg: number, shape: CollectionShape): Collection {
   return keyspace.newCollection(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, shape);
 }
 
-export function openOrCreate(call: Call, arg: number, shape: Shape): Collection {
+export function openOrCreate(call: Call, arg: number, shape: CollectionShape): Collection {
   return openCollection(call, arg, shape) ?? newCollection(call, arg, shape);
 }
 

@@ -7,12 +7,12 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { RoutedRequest } from '@torc/node/request';
-import type { Hold, HoldScope } from '@torc/node/store/hold';
+import type { KeyHold, HoldScope } from '@torc/node/store/key-hold';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { CommandArgs, Words } from './args.ts';
+import type { CommandArgs, CommandWords } from './args.ts';
 import type { Call, CommandServer } from './call.ts';
-import type { Render } from './render.ts';
+import type { ReplyRenderer } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
 
 export type CommandFlag =
@@ -101,7 +101,7 @@ export interface ChannelSpec {
 }
 
 /** A property of a command that may depend on the arguments of a call. */
-export type Trait = (args: CommandArgs) => boolean;
+export type CallPredicate = (args: CommandArgs) => boolean;
 
 /** The part of a command's definition that COMMAND shows. */
 export interface CommandInfo {
@@ -130,7 +130,7 @@ export interface CommandInfo {
  * The result of the asynchronous work that a command needed before it could run. The caller passes it to its next call
  * of `execute`.
  */
-export interface Prepared {
+export interface Preparation {
   /** `result` is the value of the command's asynchronous `begin` step. If that step threw, `failure` is the error. */
   readonly result?: unknown;
   readonly failure?: Error;
@@ -144,7 +144,7 @@ export interface Prepared {
 }
 
 /** The work of a command in a long run. It must have copied whatever it needs from the abandoned call. */
-export interface LongWork {
+export interface LongRunWork {
   /** Present if the work runs scripts. The hold is then exclusive. */
   readonly scope?: HoldScope | undefined;
   /** Whether none of its commands writes. */
@@ -158,7 +158,7 @@ export interface LongWork {
 export interface LongRunContext {
   /** The context of the run's commands. It has its own session, which collects the reply and the messages. */
   readonly call: Call;
-  readonly hold: Hold;
+  readonly hold: KeyHold;
   /** Runs the only command of the run, whose arguments are in `call`. If it throws, the run fails. */
   command(command: Command): Promise<void>;
   /**
@@ -173,7 +173,7 @@ export interface LongRunContext {
 }
 
 /** The fields of a call that remain valid after its connection has moved on to other commands. */
-export type Caller = Pick<Call, 'args' | 'session'>;
+export type CallerSnapshot = Pick<Call, 'args' | 'session'>;
 
 /** Receives the reply to one forwarded command. */
 export interface ReplySink {
@@ -183,11 +183,11 @@ export interface ReplySink {
    * Delivers the reply, as RESP bytes or as a function that writes them. `tookUs` is the time that the command took on
    * its leader.
    */
-  settle(reply: ByteRange | Render, tookUs: number, caller: Caller): void;
+  settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void;
 }
 
 /** The context of a command's own forwarding logic. */
-export interface Forwarder {
+export interface ForwardingContext {
   readonly command: Command;
   readonly sink: ReplySink;
   /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
@@ -201,7 +201,7 @@ export interface Forwarder {
  * with a null, which is also the whole behaviour inside MULTI and scripts. Elsewhere a null makes the client wait, and
  * `run` is called again whenever a key may be ready.
  */
-export interface Blocking {
+export interface BlockingSpec {
   readonly type: CollectionType;
   /**
    * Returns the timeout in ms, 0 for none, or `undefined` if this call does not block. For invalid arguments it may
@@ -214,7 +214,7 @@ export interface Blocking {
    * Returns the same call for only the key in argument `arg`. With this function, the keys of a blocking call may be in
    * different slots.
    */
-  forKey?(args: CommandArgs, arg: number): Words;
+  forKey?(args: CommandArgs, arg: number): CommandWords;
   /** Whether the reply is an array or map with an item for each ready key, instead of a pop from the first one. */
   readonly readsAllKeys?: boolean;
   /**
@@ -227,11 +227,11 @@ export interface Blocking {
    * Returns arguments to use from now on, or `undefined` to keep them. It is called once, at the keys' leader, in the
    * turn in which `run` first found nothing. It must not write or reply. XREAD replaces `$` with the last ID.
    */
-  resolve?(call: Call): Words | undefined;
+  resolve?(call: Call): CommandWords | undefined;
 }
 
 /** The functions that execute a command. */
-export interface CommandCode<Server extends CommandServer> {
+export interface CommandHandlers<Server extends CommandServer> {
   /** Writes exactly one reply, or throws a `Refusal`, which replaces a partial reply. */
   readonly run: (call: Call<Server>) => void;
   /**
@@ -240,10 +240,13 @@ export interface CommandCode<Server extends CommandServer> {
    */
   readonly begin?: ((call: Call<Server>) => Promise<unknown> | undefined) | undefined;
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
-  /** Returns what to do after `run` has thrown `RUNS_LONG`. Default: call `run` again, and run its steps in slices. */
-  readonly longWork?: ((call: Call<Server>) => LongWork) | undefined;
+  /**
+   * Returns what to do after `run` has thrown `RESTART_IN_SLICES`. Default: call `run` again, and run its steps in
+   * slices.
+   */
+  readonly longWork?: ((call: Call<Server>) => LongRunWork) | undefined;
   /** Makes the client wait if `run` finds nothing. */
-  readonly blocking?: Blocking | undefined;
+  readonly blocking?: BlockingSpec | undefined;
   /** A cleanup hook. It is called when the command has thrown an exception that was converted to an error reply. */
   readonly failed?: ((call: Call<Server>) => void) | undefined;
   /**
@@ -256,7 +259,7 @@ export interface CommandCode<Server extends CommandServer> {
    * The command's arguments are valid only until this function's first `await`.
    */
   readonly onRing?:
-    | ((call: Call<Server>, ring: RingApi, host: NonNullable<Server['ringHost']>) => Promise<Render>)
+    | ((call: Call<Server>, ring: RingApi, host: NonNullable<Server['ringHost']>) => Promise<ReplyRenderer>)
     | undefined;
 }
 
@@ -270,22 +273,22 @@ export interface RoutingTraits {
    * accepted without a leader and delivered later as a hint. It can run separately from the other commands of a MULTI.
    * If its reply is lost in a failover, the reply can be reconstructed.
    */
-  readonly isBlind: Trait;
+  readonly isBlind: CallPredicate;
   /**
    * Whether the command may run while its partition has no leader. Reads then use possibly stale replicas, and writes
    * are stored as hints. Default: true for reads, and for writes that do not depend on the stored value.
    */
-  readonly isHintable: Trait;
+  readonly isHintable: CallPredicate;
   /**
    * Whether a MULTI that spans several slots may run this command separately from the others. Default: true for reads
    * and blind writes.
    */
-  readonly isSeparable: Trait;
+  readonly isSeparable: CallPredicate;
   /**
    * Whether the size of the reply does not depend on stored data, so that many calls may be in progress. Default: true
    * for blind writes, and for writes whose key specifications lack the flag `access`.
    */
-  readonly hasShortReply: Trait;
+  readonly hasShortReply: CallPredicate;
   /**
    * Returns the RESP reply that the command gives whenever it modifies data, or `undefined` if that reply varies. Used
    * to reconstruct a reply that was lost in a failover.
@@ -313,13 +316,13 @@ export interface RoutingTraits {
    * Makes the command a pipeline barrier: it starts after all earlier commands of its connection have been answered,
    * and later commands wait for it.
    */
-  readonly comesAfterAll?: Trait | undefined;
+  readonly comesAfterAll?: CallPredicate | undefined;
   /** Overrides the default decision whether a call is forwarded to leaders. */
   readonly isForwarded?: ((call: Call) => boolean) | undefined;
   /** Overrides the default forwarding logic. */
-  readonly forward?: ((call: Call, ringHost: RingAccess, forwarder: Forwarder) => void) | undefined;
+  readonly forward?: ((call: Call, ringHost: RingAccess, forwarder: ForwardingContext) => void) | undefined;
   /** Converts the leaders' reply into the reply for the client. */
-  readonly onLeaderReply?: ((call: Call, args: CommandArgs, reply: Uint8Array) => Render) | undefined;
+  readonly onLeaderReply?: ((call: Call, args: CommandArgs, reply: Uint8Array) => ReplyRenderer) | undefined;
 }
 
 export interface TransactionTraits {
@@ -393,7 +396,7 @@ export interface AccessTraits {
  */
 export interface Command
   extends CommandInfo,
-    CommandCode<CommandServer>,
+    CommandHandlers<CommandServer>,
     RoutingTraits,
     TransactionTraits,
     PubSubTraits,

@@ -46,30 +46,38 @@ import { lcs } from './strings/lcs.ts';
 import { MSET_ROWS } from './strings/mset.ts';
 import { RANGE_ROWS } from './strings/range.ts';
 import { SET_ROWS } from './strings/set.ts';
-import { family } from './table/row.ts';
+import { commandFamily } from './table/row.ts';
 import { EXEC_ROWS } from './transactions/exec.ts';
 import { WATCH_ROWS } from './transactions/watch.ts';
-import { torcExplain } from './versions/explain.ts';
-import { VERSION_ROWS } from './versions/get.ts';
-import { torcPut } from './versions/put.ts';
+import { torcExplain } from './version-vectors/torc-explain.ts';
+import { VERSION_ROWS } from './version-vectors/torc-get.ts';
+import { torcPut } from './version-vectors/torc-put.ts';
 
 export const DATA_COMMANDS: readonly Command[] = [
-  ...family('string', [...COUNTER_ROWS, ...DELEX_ROWS, ...GET_ROWS, lcs, ...MSET_ROWS, ...RANGE_ROWS, ...SET_ROWS]),
-  ...family('hash', [...HEXPIRE_ROWS, ...HGET_ROWS, ...HSET_ROWS, ...HSETEX_ROWS]),
-  ...family('set', [...SADD_ROWS, ...SET_ALGEBRA_ROWS, ...SMEMBERS_ROWS]),
-  ...family('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
-  ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
-  ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, ...SORT_ROWS, scan, swapdb]),
-  ...family('generic', [...DUMP_ROWS, restore, torcScan]),
-  ...family('list', LIST_ROWS),
-  ...family('sorted-set', SORTED_SET_ROWS),
-  ...family('geo', [...GEOADD_ROWS, ...GEOSEARCH_ROWS]),
-  ...family('hyperloglog', HYPERLOGLOG_ROWS),
-  ...family('stream', STREAM_ROWS),
-  ...family('transactions', [...EXEC_ROWS, ...WATCH_ROWS]),
-  ...family('pubsub', [...PUBLISH_ROWS, pubsub]),
-  ...family('scripting', [...EVAL_ROWS, functionCommand, script]),
-  ...family('server', [time]),
-  ...family('connection', [...LEVEL_ROWS, ...PING_ROWS, wait]),
-  ...family('string', [...VERSION_ROWS, torcExplain, torcPut]),
+  ...commandFamily('string', [
+    ...COUNTER_ROWS,
+    ...DELEX_ROWS,
+    ...GET_ROWS,
+    lcs,
+    ...MSET_ROWS,
+    ...RANGE_ROWS,
+    ...SET_ROWS,
+  ]),
+  ...commandFamily('hash', [...HEXPIRE_ROWS, ...HGET_ROWS, ...HSET_ROWS, ...HSETEX_ROWS]),
+  ...commandFamily('set', [...SADD_ROWS, ...SET_ALGEBRA_ROWS, ...SMEMBERS_ROWS]),
+  ...commandFamily('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
+  ...commandFamily('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
+  ...commandFamily('generic', [...FLUSH_ROWS, ...KEYS_ROWS, ...SORT_ROWS, scan, swapdb]),
+  ...commandFamily('generic', [...DUMP_ROWS, restore, torcScan]),
+  ...commandFamily('list', LIST_ROWS),
+  ...commandFamily('sorted-set', SORTED_SET_ROWS),
+  ...commandFamily('geo', [...GEOADD_ROWS, ...GEOSEARCH_ROWS]),
+  ...commandFamily('hyperloglog', HYPERLOGLOG_ROWS),
+  ...commandFamily('stream', STREAM_ROWS),
+  ...commandFamily('transactions', [...EXEC_ROWS, ...WATCH_ROWS]),
+  ...commandFamily('pubsub', [...PUBLISH_ROWS, pubsub]),
+  ...commandFamily('scripting', [...EVAL_ROWS, functionCommand, script]),
+  ...commandFamily('server', [time]),
+  ...commandFamily('connection', [...LEVEL_ROWS, ...PING_ROWS, wait]),
+  ...commandFamily('string', [...VERSION_ROWS, torcExplain, torcPut]),
 ];

@@ -7,14 +7,14 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import {
   EXEC_ABORT,
-  needsUpgrade,
-  notWhileSubscribed,
+  upgradeNeededError,
+  subscriberModeError,
   unknownCommand,
   unknownSubcommand,
   wrongArity,
 } from './errors.ts';
 import { commandLevel } from './routing/levels.ts';
-import { hasOneLeader } from './routing/shared-arc.ts';
+import { hasOneLeader } from './routing/shared-hash-range.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 
@@ -28,15 +28,15 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
   const base = table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
   const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
   if (command === undefined || !arityFits(command, args.count)) return rejectMalformed(call, base, command);
-  if (session.isChecked && command !== begun) {
+  if (session.needsAclCheck && command !== begun) {
     const refusal = accessRefusal(call, command);
     if (refusal !== undefined) return reject(call, command, refusal);
   }
   const feature = command.needsFeature?.(args);
   const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-  if (outdated !== undefined) return reject(call, command, needsUpgrade(command, outdated));
+  if (outdated !== undefined) return reject(call, command, upgradeNeededError(command, outdated));
   if (session.isInSubscriberMode && command.runsWhileSubscribed !== true) {
-    return reject(call, command, notWhileSubscribed(command));
+    return reject(call, command, subscriberModeError(command));
   }
   if (session.transaction?.isOpen === true && command.skipsQueue !== true) {
     return enqueue(call, command, session.transaction);

@@ -1,7 +1,7 @@
 /** Builds RESP error replies: an upper-case code, what happened, and what to do instead. */
 import { DamageError, DiskError, Refusal, type RefusalCode } from '@torc/base/errors';
 import { ReplyTooLong } from '@torc/wire/resp/reply-buffer';
-import { type CommandArgs, shownArg } from './args.ts';
+import { type CommandArgs, printableArg } from './args.ts';
 
 export const REFUSAL_CODES: Readonly<Record<RefusalCode, string>> = {
   'key-too-long': 'ERR',
@@ -19,7 +19,8 @@ export const EXEC_ABORT = 'EXECABORT Transaction discarded because of: ';
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
-export const RING_ONLY = 'ERR this node is alone (standalone), and this command requires a ring; see torc start --help';
+export const RING_ONLY_ERROR =
+  'ERR this node is alone (standalone), and this command requires a ring; see torc start --help';
 
 /** Ends a command, and drops its writes. The message is the error reply, which starts with an error code. */
 export class CommandAborted extends Error {
@@ -54,7 +55,7 @@ function oneLine(text: string): string {
 }
 
 /** Advice for unsupported commands that clients commonly try. */
-const INSTEAD: ReadonlyMap<string, string> = new Map(
+const COMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
   (
     [
       ['to copy a key, read it with DUMP and PTTL, then write it with RESTORE', 'restore-asking migrate'],
@@ -73,7 +74,7 @@ const INSTEAD: ReadonlyMap<string, string> = new Map(
  * Maps each unsupported subcommand to the advice in its error reply. In the strings of names below, the first word is
  * the parent command and the rest are its subcommands.
  */
-const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
+const SUBCOMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
   (
     [
       ['Torc has no Lua debugger', 'script debug'],
@@ -97,7 +98,7 @@ const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
 
 /** Whether Redis has this command, or `container|subcommand`, and Torc does not. */
 export function isUnsupported(name: string): boolean {
-  return INSTEAD.has(name) || INSTEAD_WITHIN.has(name);
+  return COMMAND_ADVICE.has(name) || SUBCOMMAND_ADVICE.has(name);
 }
 
 /** Maximum length of the arguments quoted in the error for an unknown command, as in Redis. */
@@ -109,17 +110,17 @@ const SHOWN_ARGS_CHARS = 128;
 export function unknownCommand(args: CommandArgs): string {
   let shown = '';
   for (let at = 1; at < args.count && shown.length < SHOWN_ARGS_CHARS; at += 1) {
-    shown += `'${shownArg(args, at, SHOWN_ARGS_CHARS - shown.length)}' `;
+    shown += `'${printableArg(args, at, SHOWN_ARGS_CHARS - shown.length)}' `;
   }
-  const name = shownArg(args, 0);
-  const advice = INSTEAD.get(name.toLowerCase());
+  const name = printableArg(args, 0);
+  const advice = COMMAND_ADVICE.get(name.toLowerCase());
   const redis = `ERR unknown command '${name}', with args beginning with: ${shown}`;
   return advice === undefined ? redis : `${redis.trimEnd()}; ${advice}`;
 }
 
 export function unknownSubcommand(args: CommandArgs, container: { readonly name: string }): string {
-  const name = shownArg(args, 1);
-  const advice = INSTEAD_WITHIN.get(`${container.name}|${name.toLowerCase()}`);
+  const name = printableArg(args, 1);
+  const advice = SUBCOMMAND_ADVICE.get(`${container.name}|${name.toLowerCase()}`);
   const redis = `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
   return advice === undefined ? redis : `${redis.slice(0, -1)}; ${advice}`;
 }
@@ -128,15 +129,15 @@ export function unknownSubcommand(args: CommandArgs, container: { readonly name:
  * Returns the error reply for a subcommand whose arguments are invalid, although their number passed the arity check.
  */
 export function badSubcommand(args: CommandArgs, container: string): string {
-  return `ERR unknown subcommand or wrong number of arguments for '${shownArg(args, 1)}'. Try ${container} HELP.`;
+  return `ERR unknown subcommand or wrong number of arguments for '${printableArg(args, 1)}'. Try ${container} HELP.`;
 }
 
 /** Returns the error reply for a call that `member` could not run, because its release is too old. */
-export function needsUpgrade({ name }: { readonly name: string }, member: string): string {
+export function upgradeNeededError({ name }: { readonly name: string }, member: string): string {
   return `ERR member ${member} runs an older release that does not support this '${name}' command: finish upgrading the ring first`;
 }
 
-export function notWhileSubscribed({ name }: { readonly name: string }): string {
+export function subscriberModeError({ name }: { readonly name: string }): string {
   return `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
 
@@ -147,13 +148,13 @@ export function wrongArity({ name }: { readonly name: string }): string {
 /**
  * Returns the error reply for a command that was still waiting for a commit when this node stopped being the leader.
  */
-export function abandonedReply(isRead: boolean): string {
+export function leadershipLostError(isRead: boolean): string {
   return isRead
     ? 'UNAVAILABLE this node stopped leading before the read could be answered: try again'
     : 'UNKNOWN this node stopped leading before the commit: the write may or may not be applied';
 }
 
 /** Whether the node rejects writes for the time being, whatever their arguments. */
-export function isNodeRefusal(error: unknown): boolean {
+export function isNodeWideRefusal(error: unknown): boolean {
   return error instanceof Refusal && ['disk-full', 'memory-full', 'stopped'].includes(error.code);
 }

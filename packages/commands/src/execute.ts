@@ -16,14 +16,21 @@
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
-import type { Command, Prepared } from './command.ts';
+import type { Command, Preparation } from './command.ts';
 import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
-import { blockingHold, BUSY } from './held-keys.ts';
+import { conflictingHold, BUSY_ERROR } from './held-keys.ts';
 import { loadKeys } from './load-keys.ts';
-import { KEY_IS_HELD, MUST_FORWARD, RETRY, RETRY_LONG, RUNS_LONG, TURN_IS_OVER } from './restart.ts';
-import { fail, runCommand } from './run-command.ts';
+import {
+  RESTART_KEY_HELD,
+  MUST_FORWARD,
+  RETRY,
+  RETRY_IN_SLICES,
+  RESTART_IN_SLICES,
+  RESTART_NEXT_TURN,
+} from './restart.ts';
+import { replyWithFailure, runCommand } from './run-command.ts';
 import { startLongRun } from './slicing/start-long-run.ts';
-import { commandKeys, leadingKeys } from './table/keys.ts';
+import { commandKeys, firstKeysOf } from './table/keys.ts';
 
 const MAX_PAGE_LOADS = 8;
 
@@ -36,9 +43,9 @@ const MAX_PAGE_LOADS = 8;
 export function execute(
   call: Call,
   command: Command,
-  prepared?: Prepared,
+  prepared?: Preparation,
   keysAhead?: () => readonly EngineKey[],
-): Promise<Prepared> | undefined {
+): Promise<Preparation> | undefined {
   if (prepared !== undefined && prepared !== RETRY) return runPrepared(call, command, prepared);
   if (call.node.holds.any) {
     const wait = waitForHolds(call, command, RETRY);
@@ -66,59 +73,59 @@ function loadFor(
   command: Command,
   pageLoads: number,
   keysAhead?: () => readonly EngineKey[],
-): Promise<Prepared> {
+): Promise<Preparation> {
   const page = call.node.takeMissedPage();
   // A transaction with many keys gets here only if it cannot run in slices.
-  const keys = command.runsQueue === true ? commandKeys(command, call) : leadingKeys(command, call);
+  const keys = command.runsQueue === true ? commandKeys(command, call) : firstKeysOf(command, call);
   const loading = loadKeys(call, page === undefined ? keys : [...keys, page], keysAhead);
   const mayLoadAgain = command.opensCollections === true && pageLoads < MAX_PAGE_LOADS;
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
 
 /** Returns a promise if a long run holds the command's keys. After the wait, it resolves to `next`. */
-function waitForHolds(call: Call, command: Command, next: Prepared): Promise<Prepared> | undefined {
-  const hold = call.node.holds.any ? blockingHold(call, command) : undefined;
-  if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY) });
+function waitForHolds(call: Call, command: Command, next: Preparation): Promise<Preparation> | undefined {
+  const hold = call.node.holds.any ? conflictingHold(call, command) : undefined;
+  if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY_ERROR) });
   return hold?.waited.then(() => next);
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
-function waitForCollections({ node, session }: Call, command: Command): Promise<Prepared> | undefined {
+function waitForCollections({ node, session }: Call, command: Command): Promise<Preparation> | undefined {
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
   const mayCreate = (row: Command): boolean =>
     row.script !== undefined || (row.writes && row.opensCollections === true);
   return (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait()?.then(() => RETRY) : undefined;
 }
 
-/** Continues a command that has thrown a `Restart`. Other exceptions are rethrown. */
-function restart(call: Call, command: Command, error: unknown): Promise<Prepared> {
+/** Continues a command that has thrown a `RestartSignal`. Other exceptions are rethrown. */
+function restart(call: Call, command: Command, error: unknown): Promise<Preparation> {
   const { holds, workBudget } = call.node;
-  if (error === KEY_IS_HELD) {
+  if (error === RESTART_KEY_HELD) {
     return Promise.race(holds.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(() => RETRY);
   }
-  if (error === TURN_IS_OVER) return workBudget.nextTurn().then(() => RETRY);
-  if (error !== RUNS_LONG) throw error;
+  if (error === RESTART_NEXT_TURN) return workBudget.nextTurn().then(() => RETRY);
+  if (error !== RESTART_IN_SLICES) throw error;
   return runLong(call, command, false);
 }
 
-function runLong(call: Call, command: Command, hasWaited: boolean): Promise<Prepared> {
+function runLong(call: Call, command: Command, hasWaited: boolean): Promise<Preparation> {
   if (call.ringHost !== undefined && !call.isForwarded) return Promise.resolve(MUST_FORWARD);
   return startLongRun(call, command, hasWaited);
 }
 
 function sendEvents({ node, session, waitBatch }: Call): void {
-  node.foundExpiries.deleteAll();
+  node.lazyExpiry.deleteAll();
   session.outbox.sendEvents(node.broker, waitBatch);
 }
 
-function runPrepared(call: Call, command: Command, prepared: Prepared): Promise<Prepared> | undefined {
+function runPrepared(call: Call, command: Command, prepared: Preparation): Promise<Preparation> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) {
     // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
     return call.node.holds.barrierIn(call.partition)?.waited.then(() => prepared) ?? finishLong(call, command, finish);
   }
-  if (prepared === RETRY_LONG) return waitForHolds(call, command, RETRY_LONG) ?? runLong(call, command, true);
+  if (prepared === RETRY_IN_SLICES) return waitForHolds(call, command, RETRY_IN_SLICES) ?? runLong(call, command, true);
   const wait = command.begin === undefined ? waitForHolds(call, command, RETRY) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;
@@ -135,7 +142,7 @@ function runPrepared(call: Call, command: Command, prepared: Prepared): Promise<
   return undefined;
 }
 
-function finishLong(call: Call, command: Command, finish: (call: Call) => boolean): Promise<Prepared> | undefined {
+function finishLong(call: Call, command: Command, finish: (call: Call) => boolean): Promise<Preparation> | undefined {
   let isFinished: boolean;
   try {
     isFinished = finish(call);
@@ -151,14 +158,14 @@ function finishLong(call: Call, command: Command, finish: (call: Call) => boolea
 /** Answers a command that has changed nothing. For EXEC, the reply says that the transaction is discarded. */
 function failUnstarted(call: Call, command: Command, error: unknown): undefined {
   const text = command.runsQueue === true ? failureText(error) : undefined;
-  fail(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
+  replyWithFailure(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
-function begun(result: unknown): Prepared {
+function begun(result: unknown): Preparation {
   return { result };
 }
 
-function beginFailed(error: unknown): Prepared {
+function beginFailed(error: unknown): Preparation {
   if (failureText(error) === undefined) throw error;
   return { failure: error as Error };
 }

@@ -3,26 +3,26 @@
  * command's result depends on, so that the reply is held until that batch is committed.
  */
 import { STRING } from '@torc/base/record/value-type';
-import { type Change, KEEP, WRITE } from '@torc/node/store/keyspace';
+import { type ConditionalWrite, KEEP_VALUE, WRITE_VALUE } from '@torc/node/store/keyspace';
 import type { NextVersion, ReadView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
-import { notify, notifyIfNew, reportsNewKeys } from './pubsub/notify.ts';
+import { notify, notifyIfNew, isNewKeyEventOn } from './pubsub/notify.ts';
 
-export { KEEP, WRITE };
+export { KEEP_VALUE, WRITE_VALUE };
 
-export type Decide = (current: ReadView, next: NextVersion) => typeof KEEP | typeof WRITE;
+export type UpdateCallback = (current: ReadView, next: NextVersion) => typeof KEEP_VALUE | typeof WRITE_VALUE;
 
 /**
  * Holds the reply until the last write is committed. Inside `atomically`, writes are only buffered, so this does
  * nothing and the caller of `atomically` must hold the reply.
  */
-export function waitForWrite(call: Call): void {
+export function holdReplyForWrite(call: Call): void {
   if (!call.keyspace.isAtomic) call.waitBatch = call.node.engine.openBatch;
 }
 
 /** Delays the reply until the write batch that produced the value just read (`call.view`) is committed. */
-export function waitForRead(call: Call): void {
+export function holdReplyForRead(call: Call): void {
   if (call.view.pendingBatch > call.waitBatch) call.waitBatch = call.view.pendingBatch;
 }
 
@@ -30,7 +30,7 @@ export function waitForRead(call: Call): void {
 export function readKey(call: Call, arg: number, db: number = call.db): boolean {
   const { args, view } = call;
   const found = call.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
-  waitForRead(call);
+  holdReplyForRead(call);
   return found;
 }
 
@@ -93,13 +93,13 @@ export function lookUpValue(call: Call, arg: number): Uint8Array | undefined {
 /** Writes the version in `call.next` to the key. */
 export function writeKey(call: Call, arg: number, db: number = call.db): void {
   const { args, next } = call;
-  if (reportsNewKeys(call) && !next.tombstone) notifyIfNew(call, arg, db);
+  if (isNewKeyEventOn(call) && !next.tombstone) notifyIfNew(call, arg, db);
   call.keyspace.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
-  waitForWrite(call);
+  holdReplyForWrite(call);
 }
 
 /** Sets the key in argument `arg` to the value in argument `valueArg`. */
-export function writeArg(call: Call, arg: number, valueArg: number, expiresAtMs = 0): void {
+export function writeKeyFromArg(call: Call, arg: number, valueArg: number, expiresAtMs = 0): void {
   const { args, next } = call;
   next.value(args.bytes, args.starts[valueArg] as number, args.ends[valueArg] as number, expiresAtMs);
   writeKey(call, arg);
@@ -110,19 +110,19 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
   const { args, view } = call;
   const start = args.starts[arg] as number;
   const removed = call.keyspace.remove(db, args.bytes, start, args.ends[arg] as number, view);
-  if (removed) waitForWrite(call);
-  else waitForRead(call);
+  if (removed) holdReplyForWrite(call);
+  else holdReplyForRead(call);
   return removed;
 }
 
 /**
- * Adapts the callback of `updateKey` to the `Change` interface. One instance is shared by all calls, which is safe
- * because updates are synchronous.
+ * Adapts the callback of `updateKey` to the `ConditionalWrite` interface. One instance is shared by all calls, which is
+ * safe because updates are synchronous.
  */
-class Decision implements Change {
-  by: Decide = () => KEEP;
+class Decision implements ConditionalWrite {
+  by: UpdateCallback = () => KEEP_VALUE;
 
-  decide(current: ReadView, next: NextVersion): typeof KEEP | typeof WRITE {
+  decide(current: ReadView, next: NextVersion): typeof KEEP_VALUE | typeof WRITE_VALUE {
     return this.by(current, next);
   }
 }
@@ -133,13 +133,13 @@ const decision = new Decision();
  * Reads the key in argument `arg`, and calls `decide` to determine whether and what to write. Returns whether it wrote.
  * `decide` may be called more than once, and must not write a reply.
  */
-export function updateKey(call: Call, arg: number, decide: Decide): boolean {
+export function updateKey(call: Call, arg: number, decide: UpdateCallback): boolean {
   const { args, view } = call;
   decision.by = decide;
   const start = args.starts[arg] as number;
   const wrote = call.keyspace.update(call.db, args.bytes, start, args.ends[arg] as number, decision, view);
-  if (wrote) waitForWrite(call);
-  else waitForRead(call);
+  if (wrote) holdReplyForWrite(call);
+  else holdReplyForRead(call);
   if (wrote && !view.live) notify(call, 'new', arg);
   return wrote;
 }
@@ -148,7 +148,7 @@ export function updateKey(call: Call, arg: number, decide: Decide): boolean {
  * Throws if the key in argument `arg` or a value of `valueBytes` would exceed the size limits. Call it before
  * allocating the value. For `storedBytes`, see `NextVersion.storedBytes`.
  */
-export function requireSizes(call: Call, arg: number, valueBytes: number, storedBytes = 0): void {
+export function requireSizeLimits(call: Call, arg: number, valueBytes: number, storedBytes = 0): void {
   const { args } = call;
   call.keyspace.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes, storedBytes);
 }

@@ -1,12 +1,12 @@
 /** The interface through which commands access the ring, and the routing options. */
 import type { RingApi } from '@torc/node/admin/ring-api';
-import type { LeaderApi } from '@torc/node/request';
+import type { RouterApi } from '@torc/node/request';
 
 /**
  * The options for a MULTI whose keys span several slots. `each` runs its commands separately, if they allow that.
  * `refuse` rejects the transaction.
  */
-export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
+export const CROSS_SLOT_MULTI_MODES = ['each', 'refuse'] as const;
 
 /**
  * The keys that SCAN, KEYS and DBSIZE cover. With `node` they cover only the keys that this node leads, so a cluster
@@ -15,16 +15,16 @@ export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
 /** Whether the keys at a ring position are included in a reply. */
-export type IsWanted = (position: number) => boolean;
+export type PositionFilter = (position: number) => boolean;
 
 export interface RoutingOptions {
-  readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
+  readonly multiOverSlots?: (typeof CROSS_SLOT_MULTI_MODES)[number];
   readonly keyScope?: (typeof KEY_SCOPES)[number];
 }
 
 export interface RingAccess extends RoutingOptions {
   readonly ring: RingApi;
-  readonly leaders: LeaderApi;
+  readonly leaders: RouterApi;
   /** Selects the ring positions that SCAN covers on this node. Present only with `--key-scope node`. */
-  readonly scanScope?: { of(db: number): IsWanted } | undefined;
+  readonly scanScope?: { of(db: number): PositionFilter } | undefined;
 }

@@ -2,25 +2,27 @@
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { failureText } from './errors.ts';
-import { waitForWrite } from './key-access.ts';
-import { requireDeliverable } from './routing/forwarded-reply.ts';
-import { noteMultiSlotUse } from './routing/multi-slot-use.ts';
+import { holdReplyForWrite } from './key-access.ts';
+import { requireForwardableReply } from './routing/forwarded-reply.ts';
+import { recordMultiSlotUse } from './routing/multi-slot-use.ts';
 import { hasSeveralKeys } from './table/keys.ts';
 
 /**
  * The minimum number of keys for which a multi-key command prefetches its keys. Such a prefetch evicts the keys that
  * were already prefetched for the following pipelined commands. With fewer keys, that loss outweighs the gain.
  */
-const MIN_FORESEEN_KEYS = 4;
+const MIN_PREFETCH_KEYS = 4;
 
-/** If the command fails, its writes are discarded and it gets an error reply. Throws `NeedsDisk` or a `Restart`. */
+/**
+ * If the command fails, its writes are discarded and it gets an error reply. Throws `NeedsDisk` or a `RestartSignal`.
+ */
 export function runCommand(call: Call, command: Command): void {
   const savepoint = call.session.outbox.size;
   try {
-    startCommand(call, command);
+    runOrThrow(call, command);
   } catch (error) {
     call.session.outbox.truncate(savepoint);
-    fail(call, command, error);
+    replyWithFailure(call, command, error);
   }
 }
 
@@ -33,16 +35,16 @@ export function runQueued(call: Call, command: Command): void {
 }
 
 /** Like `runCommand`, but it throws if the command fails. */
-export function startCommand(call: Call, command: Command): void {
+export function runOrThrow(call: Call, command: Command): void {
   if (command.writes) call.keyspace.prepare();
-  if (!command.isSimple) noteMultiSlotUse(call, command);
+  if (!command.isSimple) recordMultiSlotUse(call, command);
   if (command.opensCollections === true) runOnCollections(call, command);
   else if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
   else runOnSeveralKeys(call, command);
 }
 
 /** Discards a partial reply, and answers with the error. Other exceptions are rethrown. */
-export function fail(call: Call, command: Command, error: unknown): void {
+export function replyWithFailure(call: Call, command: Command, error: unknown): void {
   call.reply.truncate(call.replyBegin);
   const text = failureText(error);
   if (text === undefined) throw error;
@@ -64,31 +66,31 @@ function runOnCollections(call: Call, command: Command): void {
 function runOnSeveralKeys(call: Call, command: Command): void {
   const { stats } = call.server;
   const { keyspaceHits, keyspaceMisses } = stats;
-  const isForeseen = foreseeKeys(call, command);
+  const isPrefetched = prefetchKeys(call, command);
   try {
     if (!command.writes) command.run(call);
-    else if (call.keyspace.atomically(() => runWrite(call, command))) waitForWrite(call);
+    else if (call.keyspace.atomically(() => runWrite(call, command))) holdReplyForWrite(call);
   } catch (error) {
     stats.keyspaceHits = keyspaceHits;
     stats.keyspaceMisses = keyspaceMisses;
     throw error;
   } finally {
-    if (isForeseen) call.keyspace.forget();
+    if (isPrefetched) call.keyspace.clearPrefetched();
   }
 }
 
 function runWrite(call: Call, command: Command): void {
   command.run(call);
-  if (command.opensCollections === true) requireDeliverable(call);
+  if (command.opensCollections === true) requireForwardableReply(call);
 }
 
 /**
  * Prefetches the keys of a multi-key command, so that their cache misses are served in parallel. Returns whether it
- * did; if so, the caller must call `Keyspace.forget` after the command.
+ * did; if so, the caller must call `Keyspace.clearPrefetched` after the command.
  */
-function foreseeKeys({ args, db, keyspace }: Call, { keys }: Command): boolean {
+function prefetchKeys({ args, db, keyspace }: Call, { keys }: Command): boolean {
   const { 0: first, 1: last, 2: step } = keys;
-  if (last >= 0 || args.count + last - first < (MIN_FORESEEN_KEYS - 1) * step) return false;
-  keyspace.foresee(db, args, first, args.count + last, step);
+  if (last >= 0 || args.count + last - first < (MIN_PREFETCH_KEYS - 1) * step) return false;
+  keyspace.prefetch(db, args, first, args.count + last, step);
   return true;
 }

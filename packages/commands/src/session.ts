@@ -1,6 +1,6 @@
 /** The state of one client connection. The state of a single command is in `Call`. */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Account, KeyFilter } from './acl/rights.ts';
@@ -24,7 +24,7 @@ export class Session {
    * Whether this client's commands need an ACL check. That is the case if the client has not authenticated, or if its
    * user has restricted permissions.
    */
-  isChecked = false;
+  needsAclCheck = false;
   /** Whether this is the session in which a script's commands run. */
   isScript = false;
   /** Whether the commands come from HTTP requests, whose clients cannot follow a `MOVED` reply. */
@@ -55,7 +55,7 @@ export class Session {
   /** Whether TORC.LEVEL has set `readLevel`, which then takes precedence over READONLY. */
   isReadLevelExplicit = false;
   /** Set by READONLY: followers serve reads from their own replica. */
-  readsCopies = false;
+  readsFromReplica = false;
   readonly recentWrites: RecentWrites = new RecentWrites();
   /**
    * The size of the largest value returned by this connection's last MGET that spanned several partitions; 0 if there
@@ -103,7 +103,7 @@ export class Session {
 
   /** Returns a filter for the keys that this client may list, or `undefined` if it may list all. */
   visibleKeys(db: number): KeyFilter | undefined {
-    if (!this.isChecked) return undefined;
+    if (!this.needsAclCheck) return undefined;
     return this.account === undefined ? () => false : this.account.rights.readable(db);
   }
 }

@@ -17,7 +17,7 @@ export const MAX_WATCHED_KEYS = 65_536;
 /** The memory overhead charged for each queued command and watched key. */
 const QUEUED_OVERHEAD_BYTES = 256;
 
-export interface Queued<Command> {
+export interface QueuedCommand<Command> {
   readonly command: Command;
   readonly args: CommandArgs;
   /** The command's database. Set only in a forwarded transaction, which contains no SELECT commands. */
@@ -48,7 +48,7 @@ export class Transaction<Command> {
   db: number | undefined;
   /** How many queued commands the statistics have counted, so that a restart does not count them again. */
   countedCommands = 0;
-  readonly queue: Queued<Command>[] = [];
+  readonly queue: QueuedCommand<Command>[] = [];
   readonly #watched: WatchedKey[] = [];
   readonly #names = new Set<string>();
   #bytes = 0;

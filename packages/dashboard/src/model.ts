@@ -6,12 +6,12 @@
  */
 
 /** The reply of `GET /page/access`. With `optional`, the page works as `default`, but the node has other users too. */
-export interface Access {
+export interface SignInPolicy {
   readonly signIn: 'required' | 'optional' | 'none';
 }
 
 /** One server-sent event of `GET /page/feed`. */
-export interface Update {
+export interface FeedUpdate {
   readonly user: string;
   readonly databases: readonly number[];
   /** Null if the user may not run TORC.STATUS. */
@@ -34,7 +34,7 @@ export interface Overview {
   /** The name of the node that serves the page. */
   readonly self: string;
   readonly version: string;
-  readonly headline: Headline;
+  readonly headline: StatusHeadline;
   readonly nodes: readonly NodeView[];
   /** The number of partitions of all databases, or 0 on a standalone node. */
   readonly partitions: number;
@@ -43,7 +43,7 @@ export interface Overview {
   readonly tasks: readonly Task[];
 }
 
-export interface Headline {
+export interface StatusHeadline {
   /** `busy` is a state that ends without an operator's help. */
   readonly tone: 'ok' | 'busy' | 'warning' | 'critical';
   readonly sentence: string;
@@ -173,13 +173,13 @@ export interface KeyQuery {
 }
 
 export interface KeyPage {
-  readonly keys: readonly KeyFacts[];
+  readonly keys: readonly KeyMetadata[];
   /** Null after the last page. */
   readonly cursor: string | null;
 }
 
 /** A fact is null if the user may not run the command that reports it. */
-export interface KeyFacts {
+export interface KeyMetadata {
   readonly key: string;
   readonly type: string | null;
   /** The time left, or -1 if the key does not expire. */
@@ -192,7 +192,7 @@ export interface ValueQuery extends KeyName {
   readonly cursor: string | null;
 }
 
-export interface ValuePage extends KeyFacts {
+export interface ValuePage extends KeyMetadata {
   /** The number of bytes of a string, or of elements of a collection. */
   readonly length: number;
   /** The titles of a collection's columns. A string has none, and its value is the only cell. */

@@ -15,9 +15,9 @@ import { compile } from './compiler/compile.ts';
 import { installLibraries } from './libraries/install.ts';
 import { Rand48 } from './libraries/math.ts';
 import { isStackOverflow } from './runtime/errors.ts';
-import { createLibrary, type Members } from './runtime/host-function.ts';
+import { createLibrary, type LibraryMembers } from './runtime/host-function.ts';
 import type { Budget } from './runtime/meter.ts';
-import { Runtime, stackOverflow } from './runtime/runtime.ts';
+import { Runtime, stackOverflowError } from './runtime/runtime.ts';
 import type { LuaTable } from './runtime/table.ts';
 import { NO_VALUES, type LuaFunction, type Results, type Value } from './runtime/values.ts';
 
@@ -44,7 +44,7 @@ export class Machine {
   }
 
   /** Creates a read-only table, and makes it a global. */
-  defineLibrary(name: string, members: Members): LuaTable {
+  defineLibrary(name: string, members: LibraryMembers): LuaTable {
     const library = createLibrary(this.runtime, members);
     this.setGlobal(name, library);
     return library;
@@ -78,7 +78,7 @@ export class Machine {
       return callee.invoke(args);
     } catch (error) {
       // The depth limit is based on an estimate, so JavaScript's stack can end first if the host has used much of it.
-      if (isStackOverflow(error)) throw stackOverflow();
+      if (isStackOverflow(error)) throw stackOverflowError();
       throw error;
     } finally {
       this.runtime.endRun();

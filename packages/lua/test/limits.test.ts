@@ -6,7 +6,7 @@ import { Machine } from '../src/machine.ts';
 import type { LimitName } from '../src/runtime/errors.ts';
 import type { Budget } from '../src/runtime/meter.ts';
 import { evaluate } from './evaluate.ts';
-import { ALLOCATING, ENDLESS, RECURSING } from './runaway-scripts.ts';
+import { ALLOCATING_SCRIPTS, ENDLESS_SCRIPTS, RECURSING_SCRIPTS } from './runaway-scripts.ts';
 
 const machine = new Machine();
 
@@ -16,11 +16,11 @@ function assertEndsAt(limit: LimitName, source: string, budget: Budget): void {
 }
 
 describe('the step limit stops an endless script', () => {
-  for (const source of ENDLESS) it(source, () => assertEndsAt('steps', source, { maxSteps: 100_000 }));
+  for (const source of ENDLESS_SCRIPTS) it(source, () => assertEndsAt('steps', source, { maxSteps: 100_000 }));
 });
 
 describe('the memory limit stops a script that allocates too much', () => {
-  for (const source of ALLOCATING)
+  for (const source of ALLOCATING_SCRIPTS)
     it(source.slice(0, 100), () => assertEndsAt('memory', source, { maxMemoryBytes: 500_000 }));
 });
 
@@ -31,7 +31,7 @@ function belowFrames(count: number, action: () => void): void {
 }
 
 describe('the depth limit stops deep recursion, even below 1,500 host frames', () => {
-  for (const source of RECURSING) {
+  for (const source of RECURSING_SCRIPTS) {
     it(source.slice(0, 100), () => belowFrames(1500, () => assertEndsAt('depth', source, {})));
   }
 });

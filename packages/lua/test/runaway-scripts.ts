@@ -3,7 +3,7 @@
 const LONG = 'local long = ("a"):rep(1e5)';
 const DEEP = '("["):rep(1e5)';
 
-export const ENDLESS: readonly string[] = [
+export const ENDLESS_SCRIPTS: readonly string[] = [
   'while true do end',
   'repeat until false',
   'for i = 1, math.huge do end',
@@ -25,7 +25,7 @@ export const ENDLESS: readonly string[] = [
   'local digits = ("1"):rep(1e5) while true do local n = digits + 1 end',
 ];
 
-export const ALLOCATING: readonly string[] = [
+export const ALLOCATING_SCRIPTS: readonly string[] = [
   'local t = {} for i = 1, math.huge do t[i] = i end',
   'local t = {} for i = 1, math.huge do t[-i] = i end',
   'local t while true do t = {t} end',
@@ -44,7 +44,7 @@ export const ALLOCATING: readonly string[] = [
   'local t = {} while true do t[#t + 1] = ("a"):gmatch("[a][b][c]") end',
 ];
 
-export const RECURSING: readonly string[] = [
+export const RECURSING_SCRIPTS: readonly string[] = [
   'local function f() f() end f()',
   'local function f() return 1 + f() end f()',
   'local function f() pcall(f) end f()',

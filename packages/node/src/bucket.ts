@@ -2,7 +2,7 @@
  * Defines a bucket: Torc's term for a database, a named keyspace with its own conflict rule. Redis's `SELECT n` picks
  * one by number.
  */
-import type { ConflictRule } from '@torc/base/record/fate';
+import type { ConflictRule } from '@torc/base/record/visibility';
 
 export interface Bucket {
   readonly name: string;
@@ -22,7 +22,7 @@ export const DEFAULT_BUCKETS: readonly Bucket[] = Array.from({ length: 16 }, (_,
  * Returns the default databases, with those in `given` replacing the ones of the same number. Returns an error message
  * if the result is invalid.
  */
-export function bucketsWith(given: readonly Bucket[]): readonly Bucket[] | string {
+export function bucketsWithDefaults(given: readonly Bucket[]): readonly Bucket[] | string {
   for (const { name, db } of given) {
     if (!/^[!-~]{1,64}$/.test(name) || !DEFAULT_BUCKETS.some((bucket) => bucket.db === db)) {
       return 'a bucket (database) must have a name of 1 to 64 printable characters and a number from 0 to 15';

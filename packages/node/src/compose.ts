@@ -11,28 +11,28 @@ import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZES, type TreeSizes } from '@torc/collections/pages/tree-sizes';
 import { FIRST_PAGE_BUCKET } from '@torc/storage/key';
-import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
-import { isCheckpoint } from '@torc/storage/care/checkpoint';
+import type { PurgeRule } from '@torc/storage/compaction/purge-rule';
+import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
-import type { States } from '@torc/storage/engine-state';
+import type { StateVariableUpdates } from '@torc/storage/engine-state';
 import {
-  STATE_ACTOR,
-  STATE_BOOT,
-  STATE_HEARD_STAMP,
+  STATE_ACTOR_ID,
+  STATE_BOOT_COUNT,
+  STATE_MAX_PEER_STAMP,
   STATE_STAMP_CEILING,
-  STATE_USES_BOOT,
+  STATE_DATABASE_USAGE_BOOT,
   STATE_WALL_MS,
-} from '@torc/storage/state-names';
+} from '@torc/storage/state-variable-ids';
 import { Collector } from './collector/collector.ts';
-import { noteMissedUses } from './databases/missed-uses.ts';
-import { UseRecord } from './databases/use-record.ts';
+import { markUsageGaps } from './databases/usage-gaps.ts';
+import { UsageRecord } from './databases/usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
-import { Waits } from './blocking/waits.ts';
+import { ClientWaits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
-import { EXPIRIES } from './pubsub/keyspace-events.ts';
+import { EXPIRY_EVENT_FLAGS } from './pubsub/keyspace-events.ts';
 import { Expirer } from './store/expirer.ts';
-import { resetMarks } from './replication/copies/reset-marks.ts';
+import { resetReplicationState } from './replication/replica-store/reset-state.ts';
 import { KeyHolds } from './store/key-holds.ts';
 import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
@@ -42,7 +42,7 @@ import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreParts } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
-import { StampSource, type CeilingStore } from './time/stamp-source.ts';
+import { StampSource, type StampCeilingStore } from './time/stamp-source.ts';
 import { WorkBudget } from './time/work-budget.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type Member, type Membership } from './member.ts';
@@ -67,44 +67,44 @@ export async function compose(
   const openFiles = ({ topology }: Membership, salvage: boolean): Promise<ClusterFiles> =>
     openClusterFiles(disk, topology, { actor, salvage, isCheckpoint: isCheckpoint(ports) });
   const files = membership && (await openFiles(membership, options.engine.salvage));
-  const role = { actor, isAlone: membership === undefined, boot };
+  const role = { actor, isStandalone: membership === undefined, boot };
   let member: Member | undefined;
-  const events = throughLeaders(listener, role, () => member?.leaders);
+  const events = throughReplication(listener, role, () => member?.leaders);
   // A ring's buckets are fixed when the ring is created.
   const buckets = membership?.topology.buckets ?? options.buckets;
   const parts = await composeParts(ports, events, { ...options, buckets }, role);
   // Keep the whole log until the member has read its persisted replication state, which determines how much of the log
   // is needed. A standalone node has no such state.
-  if (!role.isAlone) parts.engine.keptLog.keepFrom(() => 0);
+  if (!role.isStandalone) parts.engine.logRetention.retainFrom(() => 0);
   // Replaying the log can overfill the memtable, if the previous run had a larger memtable limit. Flush it now, or the
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
-  await noteMissedUses(parts, membership?.topology);
+  await markUsageGaps(parts, membership?.topology);
   const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));
     if (own.restored !== undefined) {
-      resetMarks(parts.engine);
+      resetReplicationState(parts.engine);
       own.restored.remove();
     }
     parts.stamps.enterRing();
     // After a restart, the hybrid logical clock starts ahead of the wall clock. A member waits here until the wall
     // clock has caught up. A running standalone node that is being converted to a member has not restarted, so it does
     // not wait.
-    const delayMs = role.isAlone ? 0 : parts.stamps.startDelayMs;
+    const delayMs = role.isStandalone ? 0 : parts.stamps.startDelayMs;
     if (delayMs > 0) await sleep(ports.clock, delayMs);
-    const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
-    await own.starts.add(start);
+    const start = { boot: node.identity.boot, bootId: random.fork('life').uint32() };
+    await own.ownBoots.add(start);
     return () => {
       // If the node has been running standalone, sync and acknowledge its pending writes before it joins the ring.
       // Those writes were not replicated, and on a ring a local sync alone would not commit them.
-      const wasAlone = role.isAlone;
-      if (wasAlone) parts.engine.settleNow();
-      role.isAlone = false;
+      const wasStandalone = role.isStandalone;
+      if (wasStandalone) parts.engine.commitOrThrow();
+      role.isStandalone = false;
       member = joinRing({ node, parts, files: own, start, listener, random, disk }, joining);
       // A node that was standalone is the only member of its new ring, so no peer has to confirm its disk. Start
       // trusting the disk now, so that it can resume serving its clients at once.
-      if (wasAlone) member.recoveryStatus.look();
+      if (wasStandalone) member.recoveryStatus.update();
       return member;
     };
   };
@@ -123,17 +123,17 @@ export async function compose(
  * - A batch is sent to followers before it is synced locally. Even if the local disk rejects it, it may exist on other
  *   disks, so its writes must not be reported to clients as failed.
  */
-function throughLeaders(
+function throughReplication(
   listener: NodeListener,
   role: Role,
   leaders: () => Member['leaders'] | undefined,
 ): NodeListener {
   return {
     stopped: (error) => listener.stopped(error),
-    durable: (batch) => (role.isAlone ? listener.durable(batch) : leaders()?.onDurable(batch)),
+    durable: (batch) => (role.isStandalone ? listener.durable(batch) : leaders()?.onDurable(batch)),
     refused: (batch) => {
       leaders()?.onRefused();
-      if (!role.isAlone) listener.abandoned?.(batch - 1);
+      if (!role.isStandalone) listener.abandoned?.(batch - 1);
       listener.refused(batch);
     },
   };
@@ -143,7 +143,7 @@ interface Role {
   /** The node's numeric id, used only for a new disk. Later starts read the id from the disk. */
   readonly actor: number;
   /** True until a standalone node becomes a member. */
-  readonly isAlone: boolean;
+  readonly isStandalone: boolean;
   /** A lower bound for the boot number. The boot number counts how many times this node has started. */
   readonly boot?: number;
 }
@@ -161,7 +161,7 @@ export async function composeParts(
   const broker = new Broker(ports.probe, options.eventClasses);
   const events: NodeListener = {
     durable: (batch) => {
-      if (role.isAlone) {
+      if (role.isStandalone) {
         pacer.committed(batch);
         broker.committed(batch);
       }
@@ -184,11 +184,11 @@ export async function composeParts(
   engine.parts.control.rates.share = (job) => pacer.rateShare(job);
   const clock = new ExpiryClock(ports.clock, engine.state(STATE_WALL_MS));
   const stamps = stampSource(ports, engine, clock);
-  const actor = engine.state(STATE_ACTOR) || role.actor;
-  const boot = Math.max(engine.state(STATE_BOOT) + 1, role.boot ?? 1);
+  const actor = engine.state(STATE_ACTOR_ID) || role.actor;
+  const boot = Math.max(engine.state(STATE_BOOT_COUNT) + 1, role.boot ?? 1);
   const { limits, buckets } = options;
   const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
-  if (role.isAlone) engine.forgets(() => standaloneForgetRule({ engine, clock, stamps, broker }));
+  if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker }));
   const holds = new KeyHolds({ clock: ports.clock, expiryClock: clock, recordStore });
   const expirer = new Expirer(engine, recordStore, broker, holds);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
@@ -200,7 +200,7 @@ export async function composeParts(
     ...blockingParts(parts, actor),
     keyspace: new Keyspace(recordStore),
     workBudget: new WorkBudget(ports.clock),
-    uses: new UseRecord(ports, buckets),
+    uses: new UsageRecord(ports, buckets),
     identity: { actor, boot },
     limits,
     buckets,
@@ -208,9 +208,11 @@ export async function composeParts(
 }
 
 function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
-  const hasAllUses = engine.state(STATE_USES_BOOT) === engine.state(STATE_BOOT);
-  engine.setState(STATE_ACTOR, actor);
-  if (!engine.setStates([[STATE_BOOT, boot], ...(hasAllUses ? [[STATE_USES_BOOT, boot] as const] : [])])) {
+  const hasAllUses = engine.state(STATE_DATABASE_USAGE_BOOT) === engine.state(STATE_BOOT_COUNT);
+  engine.setState(STATE_ACTOR_ID, actor);
+  if (
+    !engine.setStates([[STATE_BOOT_COUNT, boot], ...(hasAllUses ? [[STATE_DATABASE_USAGE_BOOT, boot] as const] : [])])
+  ) {
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
   }
 }
@@ -226,7 +228,7 @@ function blockingParts(
   actor: number,
 ): Pick<NodeParts, 'waiters' | 'waits'> {
   const waiters = new Waiters({ clock, engine, recordStore });
-  return { waiters, waits: new Waits({ clock, probe, actor, waiters }) };
+  return { waiters, waits: new ClientWaits({ clock, probe, actor, waiters }) };
 }
 
 function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZES }: NodeOptions): TreeSizes {
@@ -267,18 +269,18 @@ function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: E
   return new StampSource(clock, ceiling, ceilingsIn(engine, expiryClock), probe.planted('wall-clock-as-stamp'));
 }
 
-function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
-  const states = (ceiling: number): States => [
+function ceilingsIn(engine: Engine, clock: ExpiryClock): StampCeilingStore {
+  const states = (ceiling: number): StateVariableUpdates => [
     [STATE_WALL_MS, clock.runningMs()],
     [STATE_STAMP_CEILING, ceiling],
   ];
   return {
     now: (ceiling) => engine.setStates(states(ceiling)),
     later: (ceiling, settled) => engine.setStatesLater(states(ceiling), settled),
-    heard: engine.state(STATE_HEARD_STAMP),
-    saveHeard: (stamp, settled) => {
+    peerCeiling: engine.state(STATE_MAX_PEER_STAMP),
+    savePeerCeiling: (stamp, settled) => {
       try {
-        engine.setStatesLater([[STATE_HEARD_STAMP, stamp]], settled);
+        engine.setStatesLater([[STATE_MAX_PEER_STAMP, stamp]], settled);
       } catch (error) {
         // Ignore a `Refusal`, which means that the commit log no longer accepts writes. The timestamp then need not be
         // saved, because no records can be written either.
@@ -294,11 +296,11 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
  */
 async function standaloneForgetRule(
   parts: Pick<NodeParts, 'engine' | 'clock' | 'stamps' | 'broker'>,
-): Promise<ForgetRule> {
+): Promise<PurgeRule> {
   const { engine, clock, stamps, broker } = parts;
   const wallMs = clock.wallMs();
   const horizon = (await saveExpiryTime(engine, wallMs)) ? stamps.last : 0;
   // A value that a compaction drops has no keyspace event, so it is left to background expiry unless space is short.
-  const keepsExpired = (broker.eventClasses & EXPIRIES) !== 0 && !engine.isFull;
+  const keepsExpired = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0 && !engine.isFull;
   return { horizon, wallMs: keepsExpired ? 0 : wallMs };
 }

@@ -1,57 +1,64 @@
 /** Composes the parts that a node needs as a member of a ring: peers, topology, replication, routing and balancing. */
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
-import { FEATURES, FUNCTIONS, type PeerIdentity, REPORTS, type Transport, USERS } from '@torc/base/ports/transport';
+import {
+  FEATURES,
+  FEATURE_FUNCTIONS,
+  type PeerIdentity,
+  FEATURE_REPORTS,
+  type Transport,
+  FEATURE_USERS,
+} from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import { LAYOUT_CHANGE_FORMAT, type Topology } from '@torc/cluster/topology/topology';
 import { isAboutToShard } from '@torc/cluster/topology/layout-changes';
-import { isPinned } from '@torc/cluster/topology/shard-on-growth';
-import type { StartName } from '@torc/wire/peer/messages';
+import { isLayoutPinned } from '@torc/cluster/topology/shard-on-growth';
+import type { BootIdentity } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
 import { PageRelocation } from './databases/page-relocation.ts';
-import { UseExchange } from './databases/use-exchange.ts';
-import { mayBreakPrograms } from './databases/use-record.ts';
+import { UsageExchange } from './databases/usage-exchange.ts';
+import { shardingMayBreakClients } from './databases/usage-record.ts';
 import { LayoutDriver } from './databases/layout-driver.ts';
-import { SwitchParticipant } from './databases/switch-participant.ts';
+import { LayoutSwitchParticipant } from './databases/layout-switch-participant.ts';
 import { leaderCollectorScope } from './collector/leader-collector-scope.ts';
-import { LeaderScope } from './expiry/leader-scope.ts';
+import { LeaderExpiryScope } from './expiry/leader-expiry-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { NodeListener, NodeParts } from './node-parts.ts';
 import { serveFetches } from './peers/fetch-record.ts';
-import { HorizonKeeper } from './replication/horizon-keeper.ts';
+import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import { CollectionsUpgrade } from './membership/collections-upgrade.ts';
 import { SplitProposer } from './membership/split-proposer.ts';
-import { LeaderRing, type LeaderRingParts } from './replication/leader-ring.ts';
-import type { LeaderPlacement, WithoutMajority, CommandRunner } from './request.ts';
+import { ReplicationHost, type ReplicationHostParts } from './replication/replication-host.ts';
+import type { LeaderPlacement, NoMajorityPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import { WaitRelay } from './routing/wait-relay.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { StampSource } from './time/stamp-source.ts';
-import type { Needs } from './shared-parts.ts';
+import type { Dependencies } from './shared-parts.ts';
 import type { TorcNode } from './node.ts';
 import { Deadlines } from './time/deadlines.ts';
-import { SKEW_MS } from './peers/receive-message.ts';
+import { MAX_CLOCK_SKEW_MS } from './peers/receive-message.ts';
 import { PeerReports } from './peers/peer-reports.ts';
 import { Peers } from './peers/peers.ts';
-import { actorFeature } from './peers/strangers.ts';
+import { actorIdFeature } from './peers/unknown-peers.ts';
 import { RingView } from './membership/ring-view.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
-import { DEFAULT_DRAIN_MS } from './moves/inquiries.ts';
-import { DEFAULT_SPARE_AFTER_MS, Mover } from './moves/mover.ts';
-import { OwnFacts } from './own-facts.ts';
+import { DEFAULT_DRAIN_MS } from './moves/member-queries.ts';
+import { DEFAULT_SPARE_AFTER_MS, ReplicaMover } from './moves/replica-mover.ts';
+import { PublishedStatusSource } from './published-status-source.ts';
 import { Relay } from './pubsub/relay.ts';
 import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { PlacementRequests } from './membership/placement-requests.ts';
-import { StartCheck } from './membership/start-check.ts';
-import { TopologyMaker } from './membership/topology-maker.ts';
+import { StaleDiskCheck } from './membership/stale-disk-check.ts';
+import { TopologyEditor } from './membership/topology-editor.ts';
 import { noteStrayKeys } from './replication/stray-keys.ts';
 import { DocumentExchange, type DocumentName, type DocumentReplica } from './membership/document-exchange.ts';
-import type { HeardStarts } from './membership/heard-starts.ts';
+import type { PeerBoots } from './membership/peer-boots.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
@@ -69,7 +76,7 @@ export interface Membership {
   /** The version of the program, for gossip. */
   readonly release?: string;
   readonly hintPolicy?: HintPolicy | undefined;
-  readonly withoutMajority?: WithoutMajority | undefined;
+  readonly withoutMajority?: NoMajorityPolicy | undefined;
   readonly leaderPlacement?: LeaderPlacement | undefined;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs?: number | undefined;
@@ -93,22 +100,22 @@ export interface Membership {
 export interface Member {
   readonly node: TorcNode;
   readonly ring: RingView;
-  readonly changes: TopologyMaker;
+  readonly changes: TopologyEditor;
   readonly peers: Peers;
   readonly gossip: GossipHost;
   readonly users: DocumentExchange | undefined;
   readonly functions: DocumentExchange | undefined;
-  readonly uses: UseExchange;
+  readonly uses: UsageExchange;
   readonly scripts: ScriptBroadcast;
-  readonly horizon: HorizonKeeper;
+  readonly horizon: TombstoneHorizon;
   readonly recoveryStatus: RecoveryStatus;
-  readonly heard: HeardStarts;
+  readonly peerBoots: PeerBoots;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;
-  readonly leaders: LeaderRing;
+  readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly scans: RingScan;
-  readonly mover: Mover;
+  readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
   readonly layouts: LayoutDriver;
   readonly relocation: PageRelocation;
@@ -125,7 +132,7 @@ interface Opened {
   readonly node: TorcNode;
   readonly parts: NodeParts;
   readonly files: ClusterFiles;
-  readonly start: StartName;
+  readonly start: BootIdentity;
   readonly listener: NodeListener;
   readonly random: Random;
   readonly disk: Disk;
@@ -146,18 +153,19 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const deadlines = new Deadlines(clock);
   const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot: start.boot });
   const shared = { clock, probe, node: parts, ring, peers, deadlines, recoveryStatus, leaderPlacement };
-  const changes = new TopologyMaker({ ...shared, ...files, stamps, start, random: random.fork('votes') });
+  const changes = new TopologyEditor({ ...shared, ...files, stamps, start, random: random.fork('votes') });
   const requests = new PlacementRequests({ clock, ring, peers, changes });
-  const forgotDots = forgetting(stamps, recordStore);
-  const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
+  const skipLostStamps = clockAdvancerAfterLoss(stamps, recordStore);
+  const markReplicasEmpty = (): boolean => leaders.recovery.markReplicasEmpty();
   const onSuperseded = (error: Error): void => {
     peers.close();
     listener.stopped(error);
   };
-  const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies, onSuperseded });
-  const leaders = new LeaderRing({ ...shared, ...commitListener(opened), requests, random: random.fork('trees') });
+  const responses = { skipLostStamps, markReplicasEmpty, onSuperseded };
+  const startCheck = new StaleDiskCheck({ ...shared, ...files, ...responses, requests, start });
+  const leaders = new ReplicationHost({ ...shared, ...commitListener(opened), requests, random: random.fork('trees') });
   const affinity = new LeaderAffinity(shared);
-  const router = new Router({ ...shared, leaders, affinity, life: start.life, withoutMajority, policy });
+  const router = new Router({ ...shared, leaders, affinity, bootId: start.bootId, withoutMajority, policy });
   const core = { ring, peers, changes, recoveryStatus, leaders, router };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
   const exchanges = exchangesOf(shared, membership);
@@ -166,8 +174,8 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
-  const relay = new Relay({ ...shared, stamps, broker: parts.broker, life: start.life });
-  const waitRelay = new WaitRelay({ ...shared, router, life: start.life });
+  const relay = new Relay({ ...shared, stamps, broker: parts.broker, bootId: start.bootId });
+  const waitRelay = new WaitRelay({ ...shared, router, bootId: start.bootId });
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionsUpgrade({ ...shared, changes }).guard(recordStore.gate);
   recordStore.announceBusy = (bytes) => peers.busyNotices.announce(bytes);
@@ -186,12 +194,13 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     leaders.noteStop();
   };
   const services = { gossip, horizon, ...exchanges, scripts, mover, ...layoutParts, heat, scans, reports };
-  return { ...core, ...services, node, heard: files.heard, isRestored: files.restored !== undefined, begin, leave };
+  const isRestored = files.restored !== undefined;
+  return { ...core, ...services, node, peerBoots: files.peerBoots, isRestored, begin, leave };
 }
 
 /** Restricts background expiry and the collector to the partitions that this node leads. */
 function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>): void {
-  const expiry = new LeaderScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
+  const expiry = new LeaderExpiryScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
   parts.sweep.use(expiry);
   parts.collector.use(leaderCollectorScope(parts.identity.actor, core, expiry));
 }
@@ -205,28 +214,31 @@ function layoutPartsOf(
   const relocation = new PageRelocation({ node, parts, leaders: core.leaders, isPending });
   // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
   const shardingObstacle = (db: number): string | undefined =>
-    !isPinned(core.ring.topology, db) && mayBreakPrograms(node.uses.of(db))
+    !isLayoutPinned(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
       ? `has recorded uses that sharding may break: run torc db cancel ${db}, or torc db shard ${db} --force`
       : relocation.advance(db);
-  const participant = new SwitchParticipant({ ...shared, shardingObstacle });
+  const participant = new LayoutSwitchParticipant({ ...shared, shardingObstacle });
   const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });
   return { databases, layouts: new LayoutDriver({ ...shared, participant }), relocation };
 }
 
 function exchangesOf(
-  { clock, node, peers, ring }: Needs<'clock' | 'node' | 'peers' | 'ring'>,
+  { clock, node, peers, ring }: Dependencies<'clock' | 'node' | 'peers' | 'ring'>,
   membership: Membership,
 ): Pick<Member, DocumentName> {
   const exchange = (name: 'users' | 'functions'): DocumentExchange | undefined => {
     const replica = membership[name];
     return replica && new DocumentExchange({ name, clock, peers, others: () => ring.others, replica });
   };
-  const uses = new UseExchange({ clock, peers, ring }, node.uses);
+  const uses = new UsageExchange({ clock, peers, ring }, node.uses);
   return { users: exchange('users'), functions: exchange('functions'), uses };
 }
 
 /** Reports the outcome of log batches, first to the keyspace events that wait for them and then to the replies. */
-function commitListener({ parts: { broker }, listener }: Opened): Pick<LeaderRingParts, 'onCommitted' | 'onAbandoned'> {
+function commitListener({
+  parts: { broker },
+  listener,
+}: Opened): Pick<ReplicationHostParts, 'onCommitted' | 'onAbandoned'> {
   return {
     onCommitted: (batch) => {
       broker.committed(batch);
@@ -241,13 +253,13 @@ function commitListener({ parts: { broker }, listener }: Opened): Pick<LeaderRin
 
 function peerIdentity(
   { actor, self, topology }: RingView,
-  { boot }: StartName,
+  { boot }: BootIdentity,
   { users, functions, hasReports }: Membership,
 ): PeerIdentity {
-  const features = [...FEATURES, actorFeature(actor)];
-  if (users !== undefined) features.push(USERS);
-  if (functions !== undefined) features.push(FUNCTIONS);
-  if (hasReports === true) features.push(REPORTS);
+  const features = [...FEATURES, actorIdFeature(actor)];
+  if (users !== undefined) features.push(FEATURE_USERS);
+  if (functions !== undefined) features.push(FEATURE_FUNCTIONS);
+  if (hasReports === true) features.push(FEATURE_REPORTS);
   return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: FORMAT_NUMBER, features };
 }
 
@@ -255,8 +267,8 @@ function moverOf(
   { parts: { engine, ports }, disk }: Opened,
   member: Pick<Member, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
   { spareAfterMs = DEFAULT_SPARE_AFTER_MS, drainMs = DEFAULT_DRAIN_MS }: Membership,
-): Mover {
-  return new Mover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
+): ReplicaMover {
+  return new ReplicaMover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
 }
 
 function gossipOf(
@@ -266,7 +278,7 @@ function gossipOf(
   release: string | undefined,
 ): Pick<Member, 'gossip' | 'horizon'> {
   const { clock, probe } = parts.ports;
-  const horizon = new HorizonKeeper({
+  const horizon = new TombstoneHorizon({
     node: parts,
     graceMs: policy.tombstoneGraceMs,
     leadership: () => leaders.trusted,
@@ -279,7 +291,16 @@ function gossipOf(
         // any peer's `oldestStamp`, so setting that to 0 stops the cutoff.
         .map((facts) => (facts !== undefined && facts.epoch > ring.epoch ? { ...facts, oldestStamp: 0 } : facts)),
   });
-  const facts = new OwnFacts({ clock, disk, ring, leaders, router, horizon, formatNumber: FORMAT_NUMBER, release });
+  const facts = new PublishedStatusSource({
+    clock,
+    disk,
+    ring,
+    leaders,
+    router,
+    horizon,
+    formatNumber: FORMAT_NUMBER,
+    release,
+  });
   const ports = { clock, probe, random: random.fork('gossip'), stamps: parts.stamps };
   const gossip: GossipHost = new GossipHost({ ...ports, ring, peers, boot: start.boot, facts: () => facts.read() });
   return { gossip, horizon };
@@ -289,7 +310,7 @@ function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detec
   const { clock, probe } = parts.ports;
   const status = new RecoveryStatus({
     probe,
-    hasMet: () => files.starts.hasMet,
+    wasAccepted: () => files.ownBoots.wasAccepted,
     others: () => ring.others,
     isDown: (other) => detector.isDown(other, clock.monotonicMs()),
   });
@@ -306,10 +327,10 @@ function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detec
  * It must succeed before replication resumes. Otherwise a later boot could reuse those timestamps, or build a version
  * vector that claims to include the lost writes.
  */
-function forgetting(stamps: StampSource, recordStore: RecordStore): () => boolean {
+function clockAdvancerAfterLoss(stamps: StampSource, recordStore: RecordStore): () => boolean {
   let hasLeapt = false;
   return () => {
-    if (!hasLeapt) stamps.leap(SKEW_MS);
+    if (!hasLeapt) stamps.skipAhead(MAX_CLOCK_SKEW_MS);
     hasLeapt = true;
     recordStore.raiseLineageFloor();
     if (!stamps.secure()) return false;
@@ -328,8 +349,8 @@ function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, f
     return files.topologyFile.save(bytes);
   };
   const ring: RingView = new RingView(identity.actor, files.topology, save, ports.probe);
-  stamps.believeAll(ring.isRebuildingAnywhere);
-  ring.onChange(() => stamps.believeAll(ring.isRebuildingAnywhere));
+  stamps.setAdoptsAll(ring.isRebuildingAnywhere);
+  ring.onChange(() => stamps.setAdoptsAll(ring.isRebuildingAnywhere));
   let held = ring.heldReplicas;
   // A version vector lists this node's writes as intervals of timestamps. When this node gains or loses a replica, make
   // its next writes start new intervals instead of extending old ones. A partition can move away and later return, and

@@ -27,6 +27,6 @@ export function rejected(code: RejectionCode, text: string): Rejected {
   return { outcome: 'rejected', code, text };
 }
 
-export function noBucket(db: number): Rejected {
+export function unknownBucketRejection(db: number): Rejected {
   return rejected('no-bucket', `there is no bucket ${db}`);
 }

@@ -1,27 +1,27 @@
 /** The interface between a server and routing: requests for the leader of some keys, and their outcomes. */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { Level } from '@torc/base/level';
-import type { Demand } from '@torc/cluster/quorum/demand';
+import type { Level } from '@torc/base/consistency-level';
+import type { QuorumRequirements } from '@torc/cluster/quorum/requirements';
 import type { EngineKey } from '@torc/storage/key';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
-import type { Interest } from './blocking/waiters.ts';
+import type { WaitCondition } from './blocking/waiters.ts';
 import type { KeyHashes } from './key-hashes.ts';
-import type { Batch } from './routing/request-chain.ts';
+import type { RequestBatch } from './routing/request-chain.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { Rejected } from './outcome.ts';
 
-export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
+export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing/leader-colocation';
 
 /**
  * The policies for when no majority is reachable: serve reads and blind writes at level `quorum` from the reachable
  * replicas and hints, or refuse them.
  */
-export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
-export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
+export const NO_MAJORITY_POLICIES = ['serve', 'refuse'] as const;
+export type NoMajorityPolicy = (typeof NO_MAJORITY_POLICIES)[number];
 
 export interface RequestHead {
-  /** The id of the hash range that contains all of the command's keys. See `LeaderApi.arcAt`. */
-  readonly arc: number;
+  /** The id of the hash range that contains all of the command's keys. See `RouterApi.rangeIdAt`. */
+  readonly rangeId: number;
   /** The encoded command, which only the leader decodes. A read with an empty body only confirms leadership. */
   readonly body: Uint8Array;
   readonly writes: boolean;
@@ -29,9 +29,9 @@ export interface RequestHead {
 }
 
 /** The progress of a request that is served from replicas and hinted writes instead of by the partition's leader. */
-export interface WeakProgress {
+export interface LeaderlessProgress {
   readonly hasWritten: boolean;
-  goOn(nowMs: number): void;
+  advance(nowMs: number): void;
   fetched(node: number, records: Uint8Array | undefined): void;
   lost(node: number): void;
   close(): void;
@@ -42,7 +42,7 @@ export interface WeakProgress {
  * retried, so forwarding allocates little else. Only the router may change the mutable fields.
  */
 export abstract class RoutedRequest implements RequestHead {
-  readonly arc: number;
+  readonly rangeId: number;
   readonly body: Uint8Array;
   readonly writes: boolean;
   readonly level: Level;
@@ -56,7 +56,7 @@ export abstract class RoutedRequest implements RequestHead {
   /** Sequence number. Together with the node and its boot, it forms the request id. */
   count = 0;
   /** The replicas that the consistency level requires. Set by the router when it accepts the request. */
-  demand: Demand = NO_DEMAND;
+  demand: QuorumRequirements = NO_DEMAND;
   /**
    * The request is not sent until this node's hints (writes stored while no leader was available) up to this serial
    * number have reached the leader.
@@ -64,7 +64,7 @@ export abstract class RoutedRequest implements RequestHead {
   afterHint = 0;
   /**
    * The time at which the request arrived. Like `sentMs`, it is read from a clock that excludes this node's own stalls
-   * (`Silence.awakeMs`).
+   * (`LeaderTimeout.awakeMs`).
    */
   receivedMs = 0;
   sentMs = 0;
@@ -75,7 +75,7 @@ export abstract class RoutedRequest implements RequestHead {
    * Set once the request has been sent to a leader that may have executed it. It is this node's hybrid logical clock
    * timestamp at the first such send.
    */
-  firstSent = 0;
+  firstSentStamp = 0;
   /**
    * The receiving node must start the request within this many ms after it was sent. `beginByMs` is the same limit as a
    * point in time.
@@ -86,13 +86,13 @@ export abstract class RoutedRequest implements RequestHead {
    * An earlier attempt of this request may have got no reply, and still be on its way. This is the latest time at which
    * its receiver might still start it.
    */
-  strayUntilMs = 0;
+  inFlightUntilMs = 0;
   /** Whether this is a retry, and a leader may already have executed an earlier attempt. */
-  isAgain = false;
+  isRetry = false;
   /** Whether the request may be served without a leader. False once it is known to require one. */
-  mayBeWeak = false;
-  weak: WeakProgress | undefined = undefined;
-  isOver = false;
+  mayRunLeaderless = false;
+  leaderless: LeaderlessProgress | undefined = undefined;
+  isFinished = false;
 
   /** The neighbours in the request's chain (`routing/request-chain.ts`). */
   previous: RoutedRequest | undefined = undefined;
@@ -105,12 +105,12 @@ export abstract class RoutedRequest implements RequestHead {
   place = 0;
   /** See `SentCommand.gap`. */
   gap = 0;
-  batch: Batch | undefined = undefined;
+  batch: RequestBatch | undefined = undefined;
   /** The leader's result, while it waits for those of the earlier requests. */
   earlyOutcome: RequestOutcome | undefined = undefined;
 
-  constructor({ arc, body, writes, level }: RequestHead, deadlineMs: number) {
-    this.arc = arc;
+  constructor({ rangeId, body, writes, level }: RequestHead, deadlineMs: number) {
+    this.rangeId = rangeId;
     this.body = body;
     this.writes = writes;
     this.level = level;
@@ -118,7 +118,7 @@ export abstract class RoutedRequest implements RequestHead {
   }
 
   get mayHaveWritten(): boolean {
-    return this.writes && (this.isAgain || this.at !== undefined || this.weak?.hasWritten === true);
+    return this.writes && (this.isRetry || this.at !== undefined || this.leaderless?.hasWritten === true);
   }
 
   /**
@@ -134,7 +134,7 @@ export abstract class RoutedRequest implements RequestHead {
   abstract onEnd(outcome: RequestOutcome): void;
 }
 
-const NO_DEMAND: Demand = { beyond: [], disks: 0, weak: undefined };
+const NO_DEMAND: QuorumRequirements = { beyond: [], disks: 0, leaderless: undefined };
 
 /** A request that passes its outcome to a callback. */
 export class CallbackRequest extends RoutedRequest {
@@ -155,7 +155,7 @@ export class CallbackRequest extends RoutedRequest {
  * empty body, and its consistency level is the wanted number of replicas. The leader waits for that many replicas, then
  * replies with the actual count in one byte.
  */
-export function isCopyCount({ body, level }: Pick<RequestHead, 'body' | 'level'>): boolean {
+export function isReplicaCountQuery({ body, level }: Pick<RequestHead, 'body' | 'level'>): boolean {
   return typeof level === 'number' && body.length === 0;
 }
 
@@ -194,7 +194,7 @@ export interface CommandResult {
    * Whether the node that forwarded this write can reconstruct its reply. If so, the leader need not keep the reply for
    * a retry after a failover.
    */
-  readonly isForeseen: boolean;
+  readonly isReplyDerivable: boolean;
   readonly ranScript: boolean;
   /** Whether the command has not run, and its reply asks the sender for a new request. */
   readonly wantsResend: boolean;
@@ -223,18 +223,18 @@ export interface CommandRunner {
   /** Whether `hintableKeys` would return keys. It does not list them, which takes long if there are many. */
   isHintable(body: Uint8Array): boolean;
   /** Returns the condition for which a blocking command waits. Throws a `CodecError` for any other body. */
-  interestOf(body: Uint8Array): Interest;
+  interestOf(body: Uint8Array): WaitCondition;
   /** Repeats a SCRIPT subcommand that a peer has received. Returns whether a running script was killed. */
   manageScripts(action: ScriptAction, source: Uint8Array): boolean;
 }
 
 /** The fast path, on which a command runs directly on its client's connection, without being routed. */
-export interface LocalApi {
+export interface LocalFastPath {
   /**
    * Whether the command most recently passed to `begin` is a read from the local replica, which need not be the leader.
    * The reply to such a read does not wait for a commit.
    */
-  readonly readsCopy: boolean;
+  readonly readsLocalReplica: boolean;
   /**
    * Whether a command on a key at this ring position may run locally now. If so, call `end` or `cancel` in the same
    * event-loop turn.
@@ -255,7 +255,7 @@ export interface LocalApi {
 export { isUnsharded } from '@torc/cluster/ring/partition-number';
 
 /** The router's interface for servers. */
-export interface LeaderApi {
+export interface RouterApi {
   /**
    * Returns the partition that contains a ring position of database `db`, or `undefined` if there is no such database.
    */
@@ -265,12 +265,12 @@ export interface LeaderApi {
    * its keys stay in one partition when the pending splits take place. Returns `undefined` if there is no such
    * database, or if it is closed because its layout is changing.
    */
-  arcAt(db: number, position: number): number | undefined;
+  rangeIdAt(db: number, position: number): number | undefined;
   /** Whether a command that was routed to this partition may use the database. See `Partitions.admits`. */
   admits(partition: number, db: number): boolean;
   /**
    * Returns a promise if the database is paused because a layout is about to change. A client's command should await it
-   * before it calls `arcAt`.
+   * before it calls `rangeIdAt`.
    */
   pauseOf(db: number): Promise<undefined> | undefined;
   /** Sends a request to its partition's leader. The request may complete before this call returns. */
@@ -280,8 +280,8 @@ export interface LeaderApi {
   /**
    * The node that temporarily leads as many partitions as possible because nearly all clients connect to it, if any.
    */
-  readonly gatheredAt?: number | undefined;
-  readonly local: LocalApi;
+  readonly colocatedAt?: number | undefined;
+  readonly local: LocalFastPath;
   /** The numeric node id of the partition's last known leader. */
   leaderOf(partition: number): number | undefined;
 }

@@ -24,4 +24,4 @@ interface SharedParts {
 }
 
 /** Selects the dependencies that a component uses, so that its tests need not supply the others. */
-export type Needs<Name extends keyof SharedParts> = Pick<SharedParts, Name>;
+export type Dependencies<Name extends keyof SharedParts> = Pick<SharedParts, Name>;

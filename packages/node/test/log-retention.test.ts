@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { logNumbers } from '@torc/storage/commit-log/names';
-import { NodeWorld, OPTIONS } from './support/node-world.ts';
+import { NodeWorld, TEST_NODE_OPTIONS } from './support/node-world.ts';
 
 test('a conversion to a ring that is prepared but never started does not prevent log truncation', async () => {
   const world = new NodeWorld();
@@ -11,7 +11,7 @@ test('a conversion to a ring that is prepared but never started does not prevent
   const topology = topologyOf({
     members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
     partitionBits: 1,
-    classes: [{ name: 'main', copies: 1, copiesByDc: [] }],
+    classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
   });
   await world.scheduler.settle(node.prepareRing({ actor: 1, topology, transport: () => assert.fail('not begun') }));
@@ -28,7 +28,10 @@ test('a node accepts writes at once after replaying a log much larger than its m
   await world.open();
   for (let n = 0; n < 100; n += 1) world.write(`key ${n}`, 'v'.repeat(1000));
   await world.turn();
-  await world.restart('dropped', 0, { ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 4096 } });
+  await world.restart('dropped', 0, {
+    ...TEST_NODE_OPTIONS,
+    engine: { ...TEST_NODE_OPTIONS.engine, memtableBytes: 4096 },
+  });
   world.write('next', 'v');
   assert.equal(world.node.engine.valueCount(0), 101);
 });

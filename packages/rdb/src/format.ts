@@ -54,7 +54,7 @@ export const OPCODE = {
 } as const;
 
 /** The first byte of a length or a string. Below `length32`, it has 6 bits of the length itself. */
-export const PREFIX = {
+export const LENGTH_PREFIX = {
   length14: 0x40,
   length32: 0x80,
   length64: 0x81,
@@ -65,8 +65,8 @@ export const PREFIX = {
 } as const;
 
 /** The flags of a stream entry. */
-export const ENTRY_DELETED = 1;
-export const ENTRY_HAS_NODE_FIELDS = 2;
+export const STREAM_ENTRY_DELETED = 1;
+export const STREAM_ENTRY_SAME_FIELDS = 2;
 
 /** The value of a group's number of read entries when it is unknown. */
 export const UNKNOWN_ENTRIES_READ: bigint = (1n << 64n) - 1n;

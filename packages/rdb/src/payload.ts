@@ -8,14 +8,16 @@ const CHECKSUM_BYTES = 8;
 export const TRAILER_BYTES: number = 2 + CHECKSUM_BYTES;
 
 /** Appends the trailer to the value in `out`. The version is that of Redis 7.0, unless the type needs a newer one. */
-export function sealPayload(out: RdbOutput): Uint8Array {
+export function appendDumpTrailer(out: RdbOutput): Uint8Array {
   out.u16(out.bytes[0] === TYPE.hashWithExpiries ? REDIS_7_4_VERSION : REDIS_7_0_VERSION);
   out.raw(new Crc64().update(out.bytes, 0, out.end).digest());
   return out.written;
 }
 
 /** Returns `undefined` if the checksum is wrong, or the version is unknown. */
-export function openPayload(payload: Uint8Array): { readonly version: number; readonly value: Uint8Array } | undefined {
+export function parseDumpPayload(
+  payload: Uint8Array,
+): { readonly version: number; readonly value: Uint8Array } | undefined {
   if (payload.length < TRAILER_BYTES) return undefined;
   const valueEnd = payload.length - TRAILER_BYTES;
   const checksumAt = payload.length - CHECKSUM_BYTES;

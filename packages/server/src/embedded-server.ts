@@ -1,12 +1,12 @@
 /** Serves RESP for a node that is embedded in an application. It has no users, so it listens only on loopback. */
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Scripts } from '@torc/commands/scripting/scripts';
+import type { ScriptingState } from '@torc/commands/scripting/scripts';
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { RingHost } from './admin/ring-host.ts';
-import { savedCopies } from './directory/saved-copies.ts';
+import { savedCheckpoints } from './directory/saved-checkpoints.ts';
 import { RespServer } from './resp/resp-server.ts';
 
 const HOST = '127.0.0.1';
@@ -16,11 +16,11 @@ export interface EmbeddedServerOptions {
   /** 0 chooses a free port. */
   readonly port: number;
   /** The node's script cache, which also serves the commands that peers forward. */
-  readonly scripts: Scripts;
+  readonly scripts: ScriptingState;
   /** Empty if the data is kept in memory. */
   readonly directory: string;
   readonly version: string;
-  readonly mayAnswer?: () => boolean;
+  readonly mayReply?: () => boolean;
   /** Returns the port of another member, if it listens. */
   portOf?(member: string): number | undefined;
   /** Called when a client sends SHUTDOWN. */
@@ -44,7 +44,9 @@ export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedSe
     sync: 'always',
     debugAllowed: false,
     saves:
-      directory === '' ? { list: () => Promise.resolve([]), remove: () => Promise.resolve() } : savedCopies(directory),
+      directory === ''
+        ? { list: () => Promise.resolve([]), remove: () => Promise.resolve() }
+        : savedCheckpoints(directory),
     random: Math.random,
     memoryBytes: 0,
     ...(member && { ringHost: { ring: new RingApi(member, clock), leaders: member.router, listed: [], placeOf } }),

@@ -1,18 +1,18 @@
 /**
  * The module that a worker thread loads to run storage engine jobs. It creates its own ports over the same files.
  *
- * 1. The main thread refers to it as `moduleBeside(import.meta.url, 'engine-jobs')`, and passes the settings below.
+ * 1. The main thread refers to it as `siblingModuleUrl(import.meta.url, 'engine-jobs')`, and passes the settings below.
  * 2. Only data crosses threads. The worker does not share the main thread's disk, clock or compressor objects.
  *
  * Both threads use the same directory. The engine decides which files a job may touch.
  */
 import type { Job } from '@torc/base/ports/executor';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { storageJobs } from '@torc/storage/jobs';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { FsDisk } from './ports/disk-fs.ts';
-import { Tenure } from './directory/tenure.ts';
+import { LockGuard } from './directory/directory-lock-guard.ts';
 
 export interface EngineJobSettings {
   /** The root directory of the main thread's `FsDisk`. */
@@ -22,24 +22,24 @@ export interface EngineJobSettings {
 }
 
 /** Minimum interval between the worker's checks that this process still holds the lock. */
-const LOOK_AGAIN_MS = 1000;
+const LOCK_CHECK_INTERVAL_MS = 1000;
 
 /** @public The worker entry point looks up this export by name. */
 export function createJobs({ root, lockNonce }: EngineJobSettings): Readonly<Record<string, Job>> {
   return storageJobs({
-    disk: new FsDisk(root, lockNonce === undefined ? undefined : looksNowAndThen(new Tenure(root, lockNonce))),
+    disk: new FsDisk(root, lockNonce === undefined ? undefined : throttledLockCheck(new LockGuard(root, lockNonce))),
     compressor: new NativeCompressor(),
     clock: new SystemClock(),
-    probe: SILENT_PROBE,
+    probe: NO_OP_PROBE,
   });
 }
 
-function looksNowAndThen(tenure: Tenure): () => void {
-  let lookedMs = Number.NEGATIVE_INFINITY;
+function throttledLockCheck(lockGuard: LockGuard): () => void {
+  let checkedMs = Number.NEGATIVE_INFINITY;
   return () => {
     const nowMs = performance.now();
-    if (nowMs - lookedMs < LOOK_AGAIN_MS) return;
-    tenure.confirm();
-    lookedMs = nowMs;
+    if (nowMs - checkedMs < LOCK_CHECK_INTERVAL_MS) return;
+    lockGuard.confirm();
+    checkedMs = nowMs;
   };
 }

@@ -3,7 +3,7 @@
  * objects, so it can be stopped or killed separately. The runtime uses little memory, because a test may run many
  * nodes.
  */
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { Disk } from '@torc/base/ports/disk';
 import type { NodePorts } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
@@ -41,7 +41,7 @@ export class InProcessRuntime {
     this.#fence = new FencedDisk(disk);
     const clock = new SystemClock();
     const compressor = new NativeCompressor();
-    const shared = { clock, compressor, disk: this.#fence, probe: SILENT_PROBE };
+    const shared = { clock, compressor, disk: this.#fence, probe: NO_OP_PROBE };
     this.ports = { ...shared, random: new SystemRandom(), executor: new InlineExecutor(storageJobs(shared)) };
     this.options = {
       ...DEFAULT_NODE_OPTIONS,
@@ -59,6 +59,6 @@ export class InProcessRuntime {
   /** Simulates a crash: the node's timers and disk stop working. Resolves when another node may reuse the disk. */
   async kill(): Promise<void> {
     this.ports.clock.close();
-    await this.#fence.fall();
+    await this.#fence.fence();
   }
 }

@@ -1,8 +1,8 @@
 /** A node's certificates and peer secrets. After `watch`, changed files are reloaded and the reloads are logged. */
 import type { NodeLog } from './log/node-log.ts';
-import { type PeerAuthOptions, peerCredentials, type PeerCredentials } from './peer-auth/peer-credentials.ts';
+import { type PeerAuthOptions, loadPeerCredentials, type PeerCredentials } from './peer-auth/peer-credentials.ts';
 import type { Certificates } from './tls/certificates.ts';
-import { certificatesOf, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
+import { loadNodeCertificates, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
 
 export class NodeCredentials {
   readonly certificates: Certificates | undefined;
@@ -15,8 +15,8 @@ export class NodeCredentials {
    */
   constructor(options: TlsOptions & PeerAuthOptions, node: string | undefined) {
     this.#options = options;
-    this.certificates = certificatesOf(options, options.tlsCluster === true ? node : undefined);
-    this.peers = peerCredentials(options, this.certificates);
+    this.certificates = loadNodeCertificates(options, options.tlsCluster === true ? node : undefined);
+    this.peers = loadPeerCredentials(options, this.certificates);
   }
 
   watch(log: NodeLog): void {

@@ -3,17 +3,17 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_USER } from '@torc/commands/acl/user';
-import { shown } from './acl/acl-file.ts';
-import { acceptsPassword, hashOf } from './acl/passwords.ts';
+import { escapeByteString } from './acl/acl-file.ts';
+import { acceptsPassword, hashPassword } from './acl/passwords.ts';
 import { rulesWithoutEffect } from './acl/rules.ts';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersParts } from './acl/users.ts';
-import { type Audit, ClientAccess, namesText } from './admin/clients/client-access.ts';
+import { type AuditLog, ClientAccess, userNamesText } from './admin/clients/client-access.ts';
 import { CATALOG } from './admin/server-commands.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import type { NodeLog } from './log/node-log.ts';
-import { orElse } from './process/error-code.ts';
-import { closeToOthers } from './process/file-access.ts';
+import { fallbackOnSystemError } from './process/error-code.ts';
+import { restrictToOwner } from './process/file-access.ts';
 import type { NodeRuntime } from './runtime.ts';
 
 export interface UserSettings {
@@ -29,10 +29,10 @@ type StartSettings = UserSettings & { readonly dataDirectory: string };
  * Loads the ACL users, and persists those defined by the node's settings. Rejects with a `UsersError`, a `DamageError`
  * or a `DiskError`.
  */
-export async function openAccess(settings: StartSettings, { log, ports }: NodeRuntime): Promise<ClientAccess> {
+export async function openClientAccess(settings: StartSettings, { log, ports }: NodeRuntime): Promise<ClientAccess> {
   const { clock, disk } = ports;
   // Make the users file private: earlier releases left it world-readable, and a copied file may have lost its mode.
-  closeToOthers(join(settings.dataDirectory, USERS_FILE));
+  restrictToOwner(join(settings.dataDirectory, USERS_FILE));
   const users = new Users({
     ...partsOf(settings),
     wallMs: () => clock.wallMs(),
@@ -40,19 +40,20 @@ export async function openAccess(settings: StartSettings, { log, ports }: NodeRu
     write: (stored) => writeUsersFile(disk, stored),
   });
   await users.persist();
-  const tell = (names: readonly string[]): void => {
-    tellRulesWithoutEffect(users, names, log);
+  const logWarnings = (names: readonly string[]): void => {
+    logRulesWithoutEffect(users, names, log);
     const { requirepass } = settings;
     if (requirepass === undefined || !names.includes(DEFAULT_USER)) return;
     if (!acceptsPassword(users.default.user, Buffer.from(requirepass))) log.emit('requirepass-outdated', {});
   };
-  tell(users.accounts.map(({ name }) => name));
+  logWarnings(users.accounts.map(({ name }) => name));
   let wasClosed = users.needsPassword;
   users.watch((names, cause) => {
-    if (wasClosed && !users.needsPassword) log.emit('password-not-needed', { users: namesText(users.openUsers) });
+    if (wasClosed && !users.needsPassword)
+      log.emit('password-not-needed', { users: userNamesText(users.passwordlessUsers) });
     wasClosed = users.needsPassword;
-    if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: namesText(names) });
-    tell(names);
+    if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: userNamesText(names) });
+    logWarnings(names);
   });
   return new ClientAccess(users, clock, auditOf(log, clock));
 }
@@ -61,27 +62,28 @@ export async function openAccess(settings: StartSettings, { log, ports }: NodeRu
  * Returns the ACL users that a node would have if it were started with these settings. Writes nothing, and needs no
  * directory lock.
  */
-export function usersAtStart(settings: StartSettings): Users {
+export function previewUsers(settings: StartSettings): Users {
   // An unreadable directory is reported later, when the node opens it.
-  const bytes = orElse(undefined, () => readFileSync(join(settings.dataDirectory, USERS_FILE)));
+  const bytes = fallbackOnSystemError(undefined, () => readFileSync(join(settings.dataDirectory, USERS_FILE)));
   return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });
 }
 
 function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersParts, 'wallMs'> {
-  const hash = requirepass === undefined ? undefined : hashOf(Buffer.from(requirepass));
+  const hash = requirepass === undefined ? undefined : hashPassword(Buffer.from(requirepass));
   return { catalog: CATALOG, aclFile, requirepass: hash };
 }
 
-function tellRulesWithoutEffect(users: Users, names: readonly string[], log: NodeLog): void {
+function logRulesWithoutEffect(users: Users, names: readonly string[], log: NodeLog): void {
   for (const name of names) {
     const user = users.find(name)?.user;
     const rules = user === undefined ? [] : rulesWithoutEffect(user, users.catalog);
-    if (rules.length > 0) log.emit('rules-without-effect', { user: shown(name), rules: shown(rules.join(' ')) });
+    if (rules.length > 0)
+      log.emit('rules-without-effect', { user: escapeByteString(name), rules: escapeByteString(rules.join(' ')) });
   }
 }
 
 /** Each kind of denial is rate-limited separately, so a flood of one kind does not hide the others. */
-function auditOf(log: NodeLog, clock: Clock): Audit {
+function auditOf(log: NodeLog, clock: Clock): AuditLog {
   const pause = (): LogThrottle => new LogThrottle(() => clock.monotonicMs());
   const pauses = { auth: pause(), command: pause(), key: pause(), channel: pause(), database: pause() };
   return {

@@ -4,9 +4,9 @@
  */
 import { resolve } from 'node:path';
 import { pid } from 'node:process';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { NodePorts } from '@torc/node/compose';
-import { SupersededError } from '@torc/node/membership/start-check';
+import { SupersededError } from '@torc/node/membership/stale-disk-check';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES, type NodeOptions } from '@torc/node/options';
 import type { EngineOptions } from '@torc/storage/options';
@@ -16,14 +16,14 @@ import { NativeCompressor } from './ports/compressor-native.ts';
 import { DirectoryLock } from './directory/directory-lock.ts';
 import { FsDisk } from './ports/disk-fs.ts';
 import type { EngineJobSettings } from './engine-jobs.ts';
-import { moduleBeside, WorkerExecutor } from './ports/executor-worker.ts';
-import { FileRoom } from './process/file-room.ts';
-import { JobWatch } from './log/job-watch.ts';
-import { type Holder, nameOf } from './directory/lock-holder.ts';
+import { siblingModuleUrl, WorkerExecutor } from './ports/executor-worker.ts';
+import { DescriptorBudget } from './process/descriptor-budget.ts';
+import { JobMonitor } from './log/job-monitor.ts';
+import { type LockHolder, describeHolder } from './directory/lock-holder.ts';
 import { NodeLog } from './log/node-log.ts';
-import type { NodeWatch } from './log/node-watch.ts';
+import type { NodeStateLogger } from './log/node-state-logger.ts';
 import { SystemRandom } from './ports/random-system.ts';
-import { LostDirectoryError } from './directory/tenure.ts';
+import { LostDirectoryError } from './directory/directory-lock-guard.ts';
 
 export interface NodeRuntimeOptions {
   readonly dataDirectory: string;
@@ -46,21 +46,21 @@ export class NodeRuntime {
   /** Resolves with the error after a fatal disk failure, or when another process has taken over from this node. */
   readonly failed: Promise<Error>;
   /** Resolves when a client sends SHUTDOWN. */
-  readonly asked: Promise<void>;
-  readonly ask: () => void;
+  readonly shutdownRequested: Promise<void>;
+  readonly requestShutdown: () => void;
   /** Notified when write batches commit or fail. Unset during recovery, when no client is waiting for a reply. */
   server: NodeListener | undefined;
   /**
    * Polls the node's state and logs changes in it. Set once the node is serving. A rejected write batch triggers an
    * immediate poll.
    */
-  watch: NodeWatch | undefined;
+  watch: NodeStateLogger | undefined;
   /** The number of other members. Their connections count against the open file limit. */
   peers = 0;
   /** Returns `false` once the directory lock is lost. The node must then send no more replies. */
   readonly holdsDirectory: () => boolean;
   readonly log: NodeLog;
-  readonly jobs: JobWatch;
+  readonly jobs: JobMonitor;
   readonly #directory: string;
   readonly #lock: DirectoryLock;
   readonly #disk: FsDisk;
@@ -69,27 +69,27 @@ export class NodeRuntime {
   #stopMs: number | undefined;
 
   /** Locks the data directory, creating it durably if necessary. */
-  static async take(options: NodeRuntimeOptions, log: NodeLog): Promise<NodeRuntime> {
-    const waits = (holder: Holder): void => log.emit('waits-for-holder', { holder: nameOf(holder) });
-    return new NodeRuntime(options, log, await DirectoryLock.acquire(options.dataDirectory, waits));
+  static async acquire(options: NodeRuntimeOptions, log: NodeLog): Promise<NodeRuntime> {
+    const onWait = (holder: LockHolder): void => log.emit('waits-for-holder', { holder: describeHolder(holder) });
+    return new NodeRuntime(options, log, await DirectoryLock.acquire(options.dataDirectory, onWait));
   }
 
   private constructor(options: NodeRuntimeOptions, log: NodeLog, lock: DirectoryLock) {
-    const { tenure } = lock;
-    this.#disk = new FsDisk(options.dataDirectory, tenure.require);
+    const { lockGuard } = lock;
+    this.#disk = new FsDisk(options.dataDirectory, lockGuard.require);
     this.#lock = lock;
-    this.holdsDirectory = tenure.holds;
+    this.holdsDirectory = lockGuard.isHeld;
     this.#directory = resolve(options.dataDirectory);
     this.log = log;
-    this.jobs = new JobWatch(log);
+    this.jobs = new JobMonitor(log);
     this.options = nodeOptions(options);
-    const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: tenure.nonce };
-    const jobs = { module: moduleBeside(import.meta.url, 'engine-jobs'), settings };
+    const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: lockGuard.nonce };
+    const jobs = { module: siblingModuleUrl(import.meta.url, 'engine-jobs'), settings };
     this.ports = {
       clock: new SystemClock(),
       random: new SystemRandom(),
       disk: this.#disk,
-      probe: SILENT_PROBE,
+      probe: NO_OP_PROBE,
       compressor: new NativeCompressor(),
       executor: new WorkerExecutor({ ...jobs, threads: 1, ended: this.jobs.ended }),
     };
@@ -97,18 +97,18 @@ export class NodeRuntime {
     this.failed = new Promise((resolve) => {
       fail = resolve;
     });
-    let ask: () => void = () => {};
-    this.asked = new Promise((resolve) => {
-      ask = resolve;
+    let requestShutdown: () => void = () => {};
+    this.shutdownRequested = new Promise((resolve) => {
+      requestShutdown = resolve;
     });
-    this.ask = () => {
+    this.requestShutdown = () => {
       log.emit('shutdown-asked', {});
-      ask();
+      requestShutdown();
     };
     this.listener = {
       durable: (batch) => this.server?.durable(batch),
       refused: (batch) => {
-        this.watch?.look();
+        this.watch?.poll();
         this.server?.refused(batch);
       },
       abandoned: (above) => this.server?.abandoned?.(above),
@@ -121,7 +121,7 @@ export class NodeRuntime {
         fail(error);
       },
     };
-    tenure.onLoss((error) => {
+    lockGuard.onLoss((error) => {
       log.emit('directory-lost', { error: error.message });
       this.server?.stopped(error);
       fail(error);
@@ -132,20 +132,20 @@ export class NodeRuntime {
    * Creates a runtime that logs nothing, for an embedded node. The embedding program receives errors from the calls
    * that it makes on the node.
    */
-  static silent(options: NodeRuntimeOptions): Promise<NodeRuntime> {
-    return NodeRuntime.take(options, new NodeLog());
+  static acquireSilently(options: NodeRuntimeOptions): Promise<NodeRuntime> {
+    return NodeRuntime.acquire(options, new NodeLog());
   }
 
   /**
    * Returns a function that gives the number of clients that the open file limit allows. Throws a `FileLimitError` if
    * it allows none.
    */
-  roomForClients(wanted: number): () => number {
-    const room = new FileRoom({ engineFiles: () => this.#disk.openFiles, peers: () => this.peers });
-    room.requireSome();
-    const allowed = room.clients();
+  clientLimit(wanted: number): () => number {
+    const room = new DescriptorBudget({ engineFiles: () => this.#disk.openFiles, peers: () => this.peers });
+    room.requireOneClient();
+    const allowed = room.maxClients();
     if (allowed < wanted) this.log.emit('fewer-clients', { allowed, wanted, openFiles: room.limit });
-    return room.clients;
+    return room.maxClients;
   }
 
   starting(version: string): void {

@@ -5,7 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
-import type { Refused } from '@torc/node/admin/change-results';
+import type { RefusedChange } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { compose } from '@torc/node/compose';
 import type { FirstLayouts } from '@torc/node/membership/first-layouts';
@@ -14,8 +14,8 @@ import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
-import { requireUnused } from './directory/directory-lock.ts';
-import { reportSource } from './health/member-report.ts';
+import { requireUnlocked } from './directory/directory-lock.ts';
+import { reportRequestHandler } from './health/member-report.ts';
 import { requireFreePort } from './net/listen.ts';
 import { HttpPortError } from './http/http-port-error.ts';
 import type { HttpServer } from './http/http-server.ts';
@@ -24,33 +24,33 @@ import { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
-import { openAccess } from './open-users.ts';
-import { codeOf } from './process/error-code.ts';
-import { LoopUse } from './process/loop-use.ts';
-import { type ProtectionOptions, requireProtection } from './protection.ts';
+import { openClientAccess } from './open-users.ts';
+import { errorCodeOf } from './process/error-code.ts';
+import { EventLoopUtilization } from './process/event-loop-utilization.ts';
+import { type SecurityOptions, requireSecureBind } from './secure-bind.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { openLibraries } from './scripts/functions-file.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
 import type { ModeOptions, RespServerOptions } from './resp/resp-server-options.ts';
-import { savedCopies, requireNoNestedSave } from './directory/saved-copies.ts';
-import { requireLone } from './join/directory-check.ts';
-import { LoneChanges } from './join/lone-changes.ts';
+import { savedCheckpoints, requireNoNestedSave } from './directory/saved-checkpoints.ts';
+import { requireStandalone } from './join/directory-check.ts';
+import { StandaloneChanges } from './join/standalone-changes.ts';
 import type { MemberChanges } from './join/member-changes.ts';
 import { writeMembers } from './join/members-file.ts';
 import type { AddressOptions } from './join/own-address.ts';
 import type { ListedMember } from './join/peer-list.ts';
-import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
-import { NodeWatch } from './log/node-watch.ts';
+import { resolveOwnAddress, type PeerSettings, PeerNetwork } from './join/peer-network.ts';
+import { NodeStateLogger } from './log/node-state-logger.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
-import type { Observed } from './metrics/observation.ts';
+import type { MetricSources } from './metrics/metrics-snapshot.ts';
 import type { RingOptions } from './admin/ring-host.ts';
 import { SentinelPortError } from './admin/sentinel/sentinel-port-error.ts';
-import { lonePeering, membershipOf, RingSide } from './ring-side.ts';
+import { conversionPeerSettings, membershipOf, MemberServices } from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
-import { clientTls } from './tls/node-tls.ts';
+import { clientTlsSettings } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOptions, ProtectionOptions, ModeOptions {
+export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOptions, SecurityOptions, ModeOptions {
   /** The client port. 0 picks a free port. */
   readonly port: number;
   /** The peer port of a node that bootstraps or joins a ring. Default: `port` + 10,000. */
@@ -83,7 +83,7 @@ export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOp
   /** A further port, on which the node acts only as a Sentinel. */
   readonly sentinelPort?: number;
   /** Makes the node a ring member. Its host and port then come from the member list. */
-  readonly peering?: Peering;
+  readonly peering?: PeerSettings;
 }
 
 /** Poll interval while waiting for the ring to become ready or fully connected. */
@@ -96,7 +96,7 @@ interface ServerParts {
   readonly metrics: MetricsServer | undefined;
   readonly http: HttpServer | undefined;
   readonly credentials: NodeCredentials;
-  readonly ring: RingSide | undefined;
+  readonly ring: MemberServices | undefined;
 }
 
 export class TorcServer {
@@ -110,7 +110,7 @@ export class TorcServer {
   /** Resolves with the error after a fatal disk failure. */
   readonly failed: Promise<Error>;
   /** Resolves when a client sends SHUTDOWN. The caller must then call `close`. */
-  readonly asked: Promise<void>;
+  readonly shutdownRequested: Promise<void>;
   /** Resolves with the node's name when it is removed from the ring. The caller must then call `close`. */
   readonly removed: Promise<string>;
   /** Resolves if the node's peers run another ring. To join it, start again with this as `foundClusterId`. */
@@ -121,12 +121,12 @@ export class TorcServer {
   readonly #metrics: MetricsServer | undefined;
   readonly #http: HttpServer | undefined;
   readonly #credentials: NodeCredentials;
-  #ring: RingSide | undefined;
+  #ring: MemberServices | undefined;
   #onRemoved: (node: string) => void = () => {};
   /**
    * The promise of this standalone node's conversion into a ring member. `undefined` until a conversion is attempted.
    */
-  #becoming: Promise<unknown> | undefined;
+  #conversion: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor({ options, runtime, resp, metrics, http, credentials, ring }: ServerParts) {
@@ -141,11 +141,12 @@ export class TorcServer {
     this.httpPort = http?.port;
     this.recovery = resp.node.engine.recovery;
     this.failed = runtime.failed;
-    this.asked = runtime.asked;
+    this.shutdownRequested = runtime.shutdownRequested;
     this.removed = new Promise((resolve) => {
       this.#onRemoved = resolve;
     });
-    this.needsRestart = ring?.mistaken.finally(() => runtime.log.emit('other-ring-found', {})) ?? new Promise(() => {});
+    this.needsRestart =
+      ring?.wrongRingFound.finally(() => runtime.log.emit('other-ring-found', {})) ?? new Promise(() => {});
     this.#runtime = runtime;
     this.#resp = resp;
     this.#metrics = metrics;
@@ -159,31 +160,31 @@ export class TorcServer {
   /** Recovers the data directory and starts serving. Releases all acquired resources on failure. */
   static async start(options: ServeOptions): Promise<TorcServer> {
     const { logger, peering } = options;
-    const own = peering && ownPlace(peering, options);
+    const own = peering && resolveOwnAddress(peering, options);
     const { bind = options.bind ?? [options.host], port = options.port } = own ?? {};
-    requireProtection(options, { bind, port, isMember: own !== undefined });
-    requireUnused(options.dataDirectory);
+    requireSecureBind(options, { bind, port, isMember: own !== undefined });
+    requireUnlocked(options.dataDirectory);
     const credentials = new NodeCredentials(options, peering?.node);
     // Add the node name, because the logs of several members are often read together.
     const log = new NodeLog(peering === undefined ? logger : logger?.child({ node: peering.node }));
-    const peers = peering && own && new PeerSide(peering, own, credentials.peers, log);
-    const taken: ({ close(): unknown } | undefined)[] = [peers?.port, credentials];
+    const peers = peering && own && new PeerNetwork(peering, own, credentials.peers, log);
+    const acquired: ({ close(): unknown } | undefined)[] = [peers?.port, credentials];
     try {
       // Bind the peer port first. If two processes are started with the same member address, one of them then fails
       // before it opens any file.
       await peers?.port.bound;
       await requireFreePorts(bind, port, options);
-      const runtime = await NodeRuntime.take(options, log);
-      taken.push(runtime, { close: () => peers?.closeCalls() });
+      const runtime = await NodeRuntime.acquire(options, log);
+      acquired.push(runtime, { close: () => peers?.stopRequests() });
       runtime.starting(options.version);
       if (options.insecure === true) log.emit('insecure', { bind: bind.join() });
       credentials.watch(log);
       const { ports } = runtime;
       requireNoNestedSave(ports);
       const enrolled = await peers?.enrol(ports);
-      if (enrolled === undefined) requireLone(ports.disk);
+      if (enrolled === undefined) requireStandalone(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
-      const access = await openAccess(options, runtime);
+      const access = await openClientAccess(options, runtime);
       // `respOptions` checks the open file limit. Call it before opening the node, so that startup fails early if the
       // limit leaves no descriptors for clients.
       const placed = { ...options, host: bind[0] as string, bind, port };
@@ -191,10 +192,10 @@ export class TorcServer {
       const libraries = openLibraries(ports);
       const membership = enrolled && membershipOf(enrolled, options, { users: access.users, functions: libraries });
       const node = await compose(ports, runtime.listener, runtime.options, membership);
-      taken.push(node);
+      acquired.push(node);
       runtime.report(node.engine.recovery);
       if (node.member?.isRestored === true) log.emit('restored', {});
-      const ring = node.member && peers && new RingSide(node.member, peers, runtime, options);
+      const ring = node.member && peers && new MemberServices(node.member, peers, runtime, options);
       const onRing = ring && { ringHost: ring.host };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
@@ -202,16 +203,16 @@ export class TorcServer {
       node.member?.begin(resp.runner);
       await Promise.all([access.users.join(node.member?.users), libraries.join(node.member?.functions)]);
       await resp.listen();
-      taken.push(resp);
+      acquired.push(resp);
       await openSentinelPort(resp, options);
       const http = await openHttp(runtime, resp, options);
-      taken.push(http);
+      acquired.push(http);
       const metrics = await openMetrics(runtime, resp, options);
       return new TorcServer({ options, runtime, resp, metrics, http, credentials, ring });
     } catch (error) {
       // Close everything acquired so far, and rethrow the startup error. Errors from closing are ignored, so that they
       // neither hide that error nor leave the data directory locked.
-      for (const one of taken.reverse()) await Promise.allSettled([one?.close()]);
+      for (const one of acquired.reverse()) await Promise.allSettled([one?.close()]);
       throw error;
     }
   }
@@ -241,35 +242,45 @@ export class TorcServer {
   }
 
   /** Starts the parts that differ between a standalone node and a member. Called once the server is listening. */
-  #serveAs(side: RingSide | undefined): void {
+  #serveAs(services: MemberServices | undefined): void {
     const { ports, log, watch } = this.#runtime;
     const { node, info } = this.#resp;
-    this.#ring = side;
-    info.changes = side?.changes ?? this.#loneChanges();
+    this.#ring = services;
+    info.changes = services?.changes ?? this.#standaloneChanges();
     watch?.close();
-    this.#runtime.watch = new NodeWatch(ports.clock, log, node, side?.host.ring, side?.clocks.ahead);
+    this.#runtime.watch = new NodeStateLogger(
+      ports.clock,
+      log,
+      node,
+      services?.host.ring,
+      services?.clocks.aheadMsByPeer,
+    );
     this.#runtime.watch.begin();
-    side?.begin(info.tlsPort);
-    if (side !== undefined) side.host.ring.reports.source = reportSource(info);
+    services?.begin(info.tlsPort);
+    if (services !== undefined) services.host.ring.reports.source = reportRequestHandler(info);
     const canAutoscale = this.#options.autoscale !== undefined;
-    node.member?.heat.begin({ meter: info.stats.sampler.meter, loop: new LoopUse(ports.clock), canAutoscale });
-    side?.onRemoved((name) => {
+    node.member?.heat.begin({
+      meter: info.stats.sampler.meter,
+      loop: new EventLoopUtilization(ports.clock),
+      canAutoscale,
+    });
+    services?.onRemoved((name) => {
       log.emit('removed', {});
       this.#onRemoved(name);
     });
   }
 
-  #loneChanges(): LoneChanges {
-    return new LoneChanges({
+  #standaloneChanges(): StandaloneChanges {
+    return new StandaloneChanges({
       node: this.#resp.node,
       credentials: this.#credentials.peers,
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       asMember: () => {
-        const peering = lonePeering(this.#options, this.port, this.#credentials);
+        const peering = conversionPeerSettings(this.#options, this.port, this.#credentials);
         return 'refused' in peering ? peering : (peering.members[0] as ListedMember);
       },
-      becomeRing: (layouts) => (this.#becoming = this.#becomeRing(layouts)),
+      becomeRing: (layouts) => (this.#conversion = this.#becomeRing(layouts)),
     });
   }
 
@@ -277,13 +288,13 @@ export class TorcServer {
    * Converts this standalone node into a one-member ring. If the process crashes after the member list is durable, the
    * conversion is completed at the next start.
    */
-  async #becomeRing(layouts: FirstLayouts): Promise<MemberChanges | Refused> {
+  async #becomeRing(layouts: FirstLayouts): Promise<MemberChanges | RefusedChange> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
-    const peering = lonePeering(options, this.port, this.#credentials);
+    const peering = conversionPeerSettings(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
-    const peers = new PeerSide({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
+    const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
     let isDecided = false;
     try {
       await peers.port.bound;
@@ -294,17 +305,17 @@ export class TorcServer {
       // standalone mode, so its writes would bypass replication.
       while (resp.hasLongWrite) await sleep(resp.clock, JOIN_POLL_MS);
       const member = begin();
-      const side = new RingSide(member, peers, runtime, options);
-      resp.enterRing(side.host);
+      const services = new MemberServices(member, peers, runtime, options);
+      resp.enterRing(services.host);
       member.begin(resp.runner);
       runtime.log.emit('ring-founded', { name: peering.node, peerPort: peering.address.peerPort });
-      this.#serveAs(side);
+      this.#serveAs(services);
       await Promise.all([documents.users.join(member.users), documents.functions.join(member.functions)]);
-      return side.changes;
+      return services.changes;
     } catch (error) {
-      if (this.#ring !== undefined || !(error instanceof DiskError || codeOf(error) !== '')) throw error;
+      if (this.#ring !== undefined || !(error instanceof DiskError || errorCodeOf(error) !== '')) throw error;
       peers.port.close();
-      await peers.closeCalls();
+      await peers.stopRequests();
       const rest = isDecided ? '. The conversion has begun, and will be completed at the next start' : '';
       return {
         refused: 'invalid',
@@ -318,8 +329,8 @@ export class TorcServer {
     this.#runtime.stopping(resp.info.connections());
     resp.finish();
     this.#http?.close();
-    resp.node.endWalks();
-    await this.#becoming;
+    resp.node.abortLongRuns();
+    await this.#conversion;
     this.#runtime.watch?.close();
     this.#credentials.close();
     await this.#ring?.close();
@@ -376,7 +387,7 @@ async function openMetrics(
   return metrics.MetricsServer.open(metricsHost, port, observedOf(runtime, resp, options));
 }
 
-function observedOf({ jobs, ports }: NodeRuntime, resp: RespServer, { logOutput }: ServeOptions): Observed {
+function observedOf({ jobs, ports }: NodeRuntime, resp: RespServer, { logOutput }: ServeOptions): MetricSources {
   return {
     node: resp.node,
     info: resp.info,
@@ -398,18 +409,18 @@ export function respOptions(
   const { bind, advertise, connectionRate, tlsConnectionRate } = options;
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
   const throttle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
-  const roomForClients = runtime.roomForClients(maxConnections);
+  const clientLimit = runtime.clientLimit(maxConnections);
   return {
     host,
     bind,
     advertise,
     port,
     certificates,
-    tls: clientTls(options, certificates, runtime.log),
+    tls: clientTlsSettings(options, certificates, runtime.log),
     connectionRate,
     tlsConnectionRate,
-    maxConnections: Math.min(maxConnections, roomForClients()),
-    roomForClients,
+    maxConnections: Math.min(maxConnections, clientLimit()),
+    clientLimit,
     limits: DEFAULT_RESP_LIMITS,
     latencyBudgetMs: options.latencyBudgetMs,
     version,
@@ -420,11 +431,11 @@ export function respOptions(
     clusterEnabled: options.clusterEnabled,
     sentinelName: options.sentinelName,
     scriptWorkers: new ScriptThreads(),
-    saves: savedCopies(dataDirectory),
+    saves: savedCheckpoints(dataDirectory),
     random: () => randomInt(2 ** 47) / 2 ** 47,
-    shutdown: runtime.ask,
-    mayAnswer: runtime.holdsDirectory,
+    shutdown: runtime.requestShutdown,
+    mayReply: runtime.holdsDirectory,
     memoryBytes: runtime.options.engine.memoryBytes,
-    cut: (cut) => throttle.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
+    onEviction: (cut) => throttle.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
   };
 }

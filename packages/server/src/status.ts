@@ -1,13 +1,13 @@
 /**
  * The JSON reply of TORC.STATUS, read by `torc status`, `torc ring` and starting members. Field names are public API.
  */
-import type { ChangeStatus, Refused } from '@torc/node/admin/change-results';
+import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
 import type { RingStatus } from '@torc/node/admin/ring-status';
 import type { MemberAddress } from './join/peer-list.ts';
-import type { CertificateDays } from './tls/expiry.ts';
+import type { CertificateDaysLeft } from './tls/expiry.ts';
 
-export type { ChangeStatus, Refused };
-export type { TimedPlan } from './join/member-changes.ts';
+export type { ChangeStatus, RefusedChange };
+export type { PlanWithEstimate } from './join/member-changes.ts';
 export {
   classIndexOf,
   type DatabaseStatus,
@@ -15,7 +15,7 @@ export {
   type Layout,
   UNSHARDED_CLASS,
 } from '@torc/node/admin/database-api';
-export { useWarnings } from '@torc/node/databases/use-text';
+export { usageWarnings } from '@torc/node/databases/usage-warnings';
 export type { DcAction, DcPlan, DcStatus } from '@torc/node/admin/dc-api';
 export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
 export type { TopologyHistory, VotersReport } from '@torc/node/admin/topology-api';
@@ -50,7 +50,7 @@ export interface Status {
   readonly timeMs?: number;
   /** How far the expiry clock is ahead of the system clock, after the system clock was set back. */
   readonly clockAheadMs?: number;
-  readonly tls?: CertificateDays;
+  readonly tls?: CertificateDaysLeft;
   /** Member addresses by name. Only in a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;
   /** Membership changes in progress, if any. */

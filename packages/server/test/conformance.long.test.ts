@@ -7,12 +7,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CLOCK_CASES, type ClockBench } from '@torc/testkit/conformance/clock';
+import { CLOCK_CASES, type ClockFixture } from '@torc/testkit/conformance/clock';
 import { COMPRESSOR_CASES } from '@torc/testkit/conformance/compressor';
 import { DISK_CASES } from '@torc/testkit/conformance/disk';
 import { EXECUTOR_CASES } from '@torc/testkit/conformance/executor';
 import { RANDOM_CASES } from '@torc/testkit/conformance/random';
-import type { Case } from '@torc/testkit/conformance/suite';
+import type { ConformanceCase } from '@torc/testkit/conformance/suite';
 import { SystemClock } from '../src/ports/clock-system.ts';
 import { NativeCompressor } from '../src/ports/compressor-native.ts';
 import { FencedDisk } from '../src/ports/disk-fence.ts';
@@ -23,7 +23,7 @@ import { WorkerExecutor } from '../src/ports/executor-worker.ts';
 import { SystemRandom } from '../src/ports/random-system.ts';
 import { createJobs } from './fixtures/executor-conformance-jobs.ts';
 
-function suite<Bench>(name: string, cases: readonly Case<Bench>[], make: () => Promise<Bench>): void {
+function suite<Bench>(name: string, cases: readonly ConformanceCase<Bench>[], make: () => Promise<Bench>): void {
   for (const each of cases) test(`${name}: ${each.name}`, () => each.run(make));
 }
 
@@ -59,7 +59,7 @@ suite('disk', DISK_CASES, async () => {
   return { disk: new FsDisk(root), settle, close: async () => rmSync(root, { recursive: true }) };
 });
 
-function clockBench(): ClockBench {
+function clockBench(): ClockFixture {
   const clock = new SystemClock();
   const advance = async (ms: number): Promise<void> => {
     const endMs = performance.now() + ms;
@@ -74,7 +74,7 @@ function clockBench(): ClockBench {
       const endMs = performance.now() + ms;
       while (performance.now() < endMs);
     },
-    async escaped(ms) {
+    async nextUncaughtError(ms) {
       let escaped: unknown;
       process.setUncaughtExceptionCaptureCallback((error) => {
         escaped = error;

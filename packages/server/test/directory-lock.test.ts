@@ -12,7 +12,7 @@ import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DiskError } from '@torc/base/errors';
 import { DirectoryLock } from '../src/directory/directory-lock.ts';
-import { thisProcess } from '../src/directory/lock-holder.ts';
+import { thisProcessAsHolder } from '../src/directory/lock-holder.ts';
 
 const HOLDER = fileURLToPath(new URL('./fixtures/lock-holder.ts', import.meta.url));
 
@@ -95,7 +95,7 @@ test('a lock is stale if its pid now belongs to another process', {
 }, async (context) => {
   const directory = directoryFor(context);
   const path = join(directory, 'LOCK');
-  const { beat, ...withoutBeat } = thisProcess('n');
+  const { beat, ...withoutBeat } = thisProcessAsHolder('n');
   // Earlier releases write no heartbeat. Only the start time differs between the live holder and the dead one.
   for (const holder of [{ ...withoutBeat, beat }, withoutBeat]) {
     writeFileSync(path, JSON.stringify(holder));
@@ -109,7 +109,7 @@ test('a lock from before a reboot is stale', {
   skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
-  const { beat, ...withoutBeat } = thisProcess('n');
+  const { beat, ...withoutBeat } = thisProcessAsHolder('n');
   for (const holder of [{ ...withoutBeat, beat }, withoutBeat]) {
     writeFileSync(join(directory, 'LOCK'), JSON.stringify({ ...holder, bootId: 'an earlier one' }));
     (await DirectoryLock.acquire(directory)).release();

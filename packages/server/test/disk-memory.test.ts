@@ -64,7 +64,7 @@ describe('a fenced disk', () => {
     };
     const late = file.writeLater(Uint8Array.of(9), 0, 1, 3);
     late.then(count, count);
-    await disk.fall();
+    await disk.fence();
     for (const call of [
       () => disk.open('a'),
       () => disk.create('b'),

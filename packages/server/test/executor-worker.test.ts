@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
-import { moduleBeside, WorkerExecutor } from '../src/ports/executor-worker.ts';
+import { siblingModuleUrl, WorkerExecutor } from '../src/ports/executor-worker.ts';
 
 const module = new URL('./fixtures/executor-jobs.ts', import.meta.url).href;
 const NOTHING = new Uint8Array(0);
@@ -73,8 +73,8 @@ test('a job module may be given as a package specifier', async () => {
 });
 
 test('moduleBeside keeps the file extension, for sources and for built files', () => {
-  assert.equal(moduleBeside('file:///a/src/executor-worker.ts', 'jobs'), 'file:///a/src/jobs.ts');
-  assert.equal(moduleBeside('file:///a/dist/executor-worker.js', 'jobs'), 'file:///a/dist/jobs.js');
+  assert.equal(siblingModuleUrl('file:///a/src/executor-worker.ts', 'jobs'), 'file:///a/src/jobs.ts');
+  assert.equal(siblingModuleUrl('file:///a/dist/executor-worker.js', 'jobs'), 'file:///a/dist/jobs.js');
 });
 
 test("a job's error is rethrown with its own class, and without the worker's stack", async () => {

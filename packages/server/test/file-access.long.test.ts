@@ -9,9 +9,9 @@ import { writeAclFile } from '../src/acl/acl-file.ts';
 import { NO_USERS } from '../src/acl/settings-import.ts';
 import { writeUsersFile } from '../src/acl/users-file.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
 
 const OTHER = { uid: 12_345, gid: 23_456 };
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
@@ -37,7 +37,9 @@ for (const [name, write] of Object.entries(WRITERS)) {
   });
 }
 
-test('the users file gets a private mode, even if an earlier release left it readable', { skip: torcOnly }, async () => {
+test('the users file gets a private mode, even if an earlier release left it readable', {
+  skip: skipUnlessTorc,
+}, async () => {
   using files = new SecretFiles();
   await using node = await TorcProcess.start('--requirepass-file', files.write('password', 'secret'));
   const path = join(node.folder, 'users');

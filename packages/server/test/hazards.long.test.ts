@@ -9,10 +9,10 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { converse } from '@torc/testkit/clients/conversation';
+import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 import { garbageFrame } from '@torc/testkit/clients/garbage';
 import { infoNumber } from '@torc/testkit/clients/info';
-import { againstRedis, torcOnly } from '@torc/testkit/processes/launch';
+import { isTestingRedis, skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -63,7 +63,7 @@ describe('misbehaving clients', () => {
     served = true;
   });
 
-  test('a client that requests gigabytes and never reads uses bounded memory', { skip: torcOnly }, async () => {
+  test('a client that requests gigabytes and never reads uses bounded memory', { skip: skipUnlessTorc }, async () => {
     assert.equal(await bystander.command('SET', 'large', Buffer.alloc(MiB, 'v')), 'OK');
     const base = await residentBytes();
     const greedy = await openMany(4);
@@ -72,13 +72,13 @@ describe('misbehaving clients', () => {
       socket.pause();
       for (let n = 0; n < 50; n++) socket.write(asked);
     }
-    let most = 0;
+    let peakBytes = 0;
     let quiet = 0;
     let left = -1;
     const before = await infoNumber(bystander, 'total_commands_processed');
     await until('the server has taken what it keeps', 60_000, async () => {
-      most = Math.max(most, await residentBytes());
-      assert.ok(most - base < 192 * MiB, `resident memory grew by ${Math.round((most - base) / MiB)} MiB`);
+      peakBytes = Math.max(peakBytes, await residentBytes());
+      assert.ok(peakBytes - base < 192 * MiB, `resident memory grew by ${Math.round((peakBytes - base) / MiB)} MiB`);
       const now = greedy.reduce((sum, { socket }) => sum + (socket.destroyed ? 0 : socket.writableLength), 0);
       quiet = now === left ? quiet + 1 : 0;
       left = now;
@@ -90,7 +90,7 @@ describe('misbehaving clients', () => {
     assert.ok(ran < 10_000, `${ran} of 2,000,000 commands ran, though nobody reads`);
   });
 
-  test('a client that reads late gets every reply, in order', { skip: torcOnly }, async () => {
+  test('a client that reads late gets every reply, in order', { skip: skipUnlessTorc }, async () => {
     const values = [Buffer.alloc(MiB, 'a'), Buffer.alloc(MiB / 2, 'b')];
     for (const [n, value] of values.entries()) await bystander.command('SET', `late:${n}`, value);
     const late = await open();
@@ -110,7 +110,7 @@ describe('misbehaving clients', () => {
     }
   });
 
-  test('repeatedly overwriting the same keys uses bounded memory', { skip: torcOnly }, async () => {
+  test('repeatedly overwriting the same keys uses bounded memory', { skip: skipUnlessTorc }, async () => {
     const base = await residentBytes();
     const writer = await open();
     const value = Buffer.alloc(MiB / 4, 'o');
@@ -180,7 +180,7 @@ describe('misbehaving clients', () => {
     test(`a frame with ${name} gets an error, and the connection is closed`, async () => {
       const before = encode(['SET', 'broken:before', name]);
       const behind = encode(['SET', 'broken:behind', name]);
-      const { answer, ended } = await converse(torc.port, Buffer.concat([before, Buffer.from(bytes), behind]));
+      const { answer, ended } = await exchangeRawBytes(torc.port, Buffer.concat([before, Buffer.from(bytes), behind]));
       assert.match(answer, /^\+OK\r\n-ERR Protocol error: [^\r\n]+\r\n$/);
       assert.notEqual(ended, 'open');
       assert.deepEqual(await bystander.command('GET', 'broken:before'), Buffer.from(name));
@@ -189,12 +189,12 @@ describe('misbehaving clients', () => {
   }
 
   test('an inline command without a line ending is rejected at the size limit', async () => {
-    const { answer, ended } = await converse(torc.port, `SET inline ${'x'.repeat(70_000)}`);
+    const { answer, ended } = await exchangeRawBytes(torc.port, `SET inline ${'x'.repeat(70_000)}`);
     assert.match(answer, /^-ERR Protocol error: [^\r\n]+\r\n$/);
     assert.notEqual(ended, 'open');
   });
 
-  test('keys and values beyond the limits are refused, and nothing is written', { skip: torcOnly }, async () => {
+  test('keys and values beyond the limits are refused, and nothing is written', { skip: skipUnlessTorc }, async () => {
     assert.equal(await bystander.command('SET', 'limit', 'old'), 'OK');
     assert.equal(await bystander.command('SET', 'limit:whole', Buffer.alloc(MiB, 'v')), 'OK');
     const tooLong: readonly Buffer[][] = [
@@ -244,7 +244,7 @@ describe('misbehaving clients', () => {
         const count = Math.min(frames - sent, 1 + random.below(8));
         sent += count;
         const bytes = Buffer.concat(Array.from({ length: count }, () => garbageFrame(random)));
-        const { answer, ended } = await converse(torc.port, bytes, { halfClose: true });
+        const { answer, ended } = await exchangeRawBytes(torc.port, bytes, { halfClose: true });
         const where = `TORC_SEED=${seed}, sent ${JSON.stringify(bytes.toString('latin1'))}`;
         assert.notEqual(ended, 'open', `${where}: not closed`);
         assertWholeReplies(answer, where);
@@ -256,7 +256,7 @@ describe('misbehaving clients', () => {
   test('a pipeline is answered completely after its sender has half-closed', async () => {
     const count = 500;
     const bytes = Buffer.concat(Array.from({ length: count }, (_, n) => encode(['SET', `half:${n}`, `v${n}`])));
-    const { answer, ended } = await converse(torc.port, bytes, { halfClose: true });
+    const { answer, ended } = await exchangeRawBytes(torc.port, bytes, { halfClose: true });
     assert.equal(answer, '+OK\r\n'.repeat(count));
     assert.equal(ended, 'closed');
     assert.deepEqual(await bystander.command('GET', `half:${count - 1}`), Buffer.from(`v${count - 1}`));
@@ -264,7 +264,7 @@ describe('misbehaving clients', () => {
 
   test('a half-closed connection is closed, whether it is idle or has sent half a command', async () => {
     for (const bytes of ['', '*2\r\n$3\r\nGET\r\n$100\r\nhalf', 'PIN']) {
-      assert.deepEqual(await converse(torc.port, bytes, { halfClose: true }), { answer: '', ended: 'closed' });
+      assert.deepEqual(await exchangeRawBytes(torc.port, bytes, { halfClose: true }), { answer: '', ended: 'closed' });
     }
   });
 
@@ -306,6 +306,6 @@ function assertWholeReplies(answer: string, where: string): void {
     assert.fail(`${where}: ${String(error)} in ${JSON.stringify(answer)}`);
   }
   // Redis drops unsent replies when a client half-closes the connection.
-  if (againstRedis) return;
+  if (isTestingRedis) return;
   assert.equal(reader.unreadBytes, 0, `${where}: half a reply at the end of ${JSON.stringify(answer)}`);
 }

@@ -9,10 +9,10 @@ import { randomInt } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { infoNumber } from '@torc/testkit/clients/info';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
-import { requireKept } from '@torc/testkit/load/require-kept';
+import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { WriteLedger } from '@torc/testkit/load/write-ledger';
 
@@ -20,7 +20,7 @@ const rounds = 5;
 const keyCount = 1500;
 const depth = 64;
 const leastWrites = 800;
-const mostWrites = 2400;
+const maxWrites = 2400;
 /** The delay before a client writes again after an OOM error. */
 const PAUSE_MS = 20;
 
@@ -41,12 +41,12 @@ const random = new SimRandom(seed);
 
 let torc: TorcProcess;
 before(async () => {
-  if (torcOnly === false) torc = await TorcProcess.start(...flags);
+  if (skipUnlessTorc === false) torc = await TorcProcess.start(...flags);
 });
 after(() => torc?.remove());
 
 test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing that was acknowledged`, {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
   timeout: 300_000,
 }, async (t) => {
   const ledger = new WriteLedger();
@@ -60,7 +60,7 @@ test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing th
     steps += seen.steps;
     if (round % 2 === 1) await torc.startAndKill(draw.below(600));
     await torc.restart();
-    await requireKept(ledger, torc.port, where);
+    await assertWritesSurvived(ledger, torc.port, where);
   }
   t.diagnostic(
     `seed ${seed}: ${ledger.acknowledged} writes acknowledged, up to ${tables} tables, ${steps} compactions seen`,
@@ -80,7 +80,7 @@ async function writeAndKill(
 ): Promise<{ tables: number; steps: number }> {
   using watcher = await RawClient.connect(torc.port);
   using client = await RawClient.connect(torc.port);
-  const enough = leastWrites + draw.below(mostWrites - leastWrites);
+  const enough = leastWrites + draw.below(maxWrites - leastWrites);
   let sent = 0;
   let acknowledged = 0;
   let info: Promise<readonly [number, number]> | undefined;

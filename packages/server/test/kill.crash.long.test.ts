@@ -13,14 +13,14 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { requireKept } from '@torc/testkit/load/require-kept';
+import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 import { WriteLedger } from '@torc/testkit/load/write-ledger';
 import { WriteLoad } from '@torc/testkit/load/write-load';
 
 const rounds = 20;
-const mostAcknowledged = 4000;
+const maxAcknowledged = 4000;
 const longestLoadMs = 500;
 const testLimitMs = 600_000;
 
@@ -50,11 +50,11 @@ test(`${rounds} rounds of kill -9 under load lose nothing that was acknowledged`
       await torc.startAndKill(draw.below(400));
     }
     await torc.restart();
-    await requireKept(ledger, torc.port, where);
+    await assertWritesSurvived(ledger, torc.port, where);
   }
   assert.equal(await torc.stop(), 0, torc.output);
   await torc.restart();
-  await requireKept(ledger, torc.port, `TORC_SEED=${seed}, after a clean stop`);
+  await assertWritesSurvived(ledger, torc.port, `TORC_SEED=${seed}, after a clean stop`);
   t.diagnostic(`seed ${seed}: ${ledger.acknowledged} writes acknowledged, ${ledger.keys.length} keys`);
   t.diagnostic(`killed with commands in flight ${killedAtWork} times, and in recovery ${interrupted} times`);
   assert.ok(ledger.acknowledged > rounds * 20, `only ${ledger.acknowledged} writes were acknowledged: no load`);
@@ -68,7 +68,7 @@ test(`${rounds} rounds of kill -9 under load lose nothing that was acknowledged`
  * In the others it follows a random delay, so that it can hit any point of an event-loop turn.
  */
 async function killDuring(load: WriteLoad, draw: SimRandom): Promise<number> {
-  const enough = 1 + draw.below(draw.chance(0.3) ? 50 : mostAcknowledged);
+  const enough = 1 + draw.below(draw.chance(0.3) ? 50 : maxAcknowledged);
   const extraMs = draw.chance(0.6) ? 0 : draw.fraction() * 8;
   const deadline = performance.now() + longestLoadMs;
   let pending: number | undefined;

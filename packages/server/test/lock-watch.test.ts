@@ -4,30 +4,35 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type HolderState, holderText, thisProcess } from '../src/directory/lock-holder.ts';
-import { LOOKS_BEFORE_READING, LOOKS_BEFORE_TAKING, sightHolder, type Sighting } from '../src/directory/lock-watch.ts';
+import { type HolderState, lockFileText, thisProcessAsHolder } from '../src/directory/lock-holder.ts';
+import {
+  POLLS_BEFORE_INSPECTION,
+  POLLS_BEFORE_TAKEOVER,
+  observeHolder,
+  type LockObservation,
+} from '../src/directory/lock-watch.ts';
 
-const HOLDER = thisProcess('n');
+const HOLDER = thisProcessAsHolder('n');
 
 /**
- * Runs `sightHolder` on a lock file whose content at poll number `look` is `texts(look)`. Returns the verdict and the
+ * Runs `observeHolder` on a lock file whose content at poll number `look` is `texts(look)`. Returns the verdict and the
  * number of polls.
  */
 async function sight(
   texts: (look: number) => string | undefined,
   { state = 'elsewhere', mayHarm = true }: { state?: HolderState; mayHarm?: boolean } = {},
-): Promise<Sighting & { looks: number }> {
+): Promise<LockObservation & { looks: number }> {
   let looks = 0;
   const pause = (): Promise<void> => {
     looks += 1;
     return Promise.resolve();
   };
-  const sighting = await sightHolder({ read: () => texts(looks), stateOf: () => state, pause }, mayHarm);
+  const sighting = await observeHolder({ read: () => texts(looks), stateOf: () => state, pause }, mayHarm);
   return { ...sighting, looks };
 }
 
 test('a holder whose process can be looked up is judged without polling', async () => {
-  const text = holderText(HOLDER);
+  const text = lockFileText(HOLDER);
   assert.deepEqual(await sight(() => text, { state: 'dead' }), { text, alive: undefined, looks: 0 });
   assert.deepEqual(await sight(() => text, { state: 'alive' }), { text, alive: HOLDER, looks: 0 });
   for (const none of [undefined, '', '{']) {
@@ -36,15 +41,15 @@ test('a holder whose process can be looked up is judged without polling', async 
 });
 
 test('a holder counts as alive if its lock file changes, even at the last poll', async () => {
-  const beats = (look: number): string => holderText({ ...HOLDER, beat: look < LOOKS_BEFORE_TAKING ? 7 : 8 });
+  const beats = (look: number): string => lockFileText({ ...HOLDER, beat: look < POLLS_BEFORE_TAKEOVER ? 7 : 8 });
   const { alive, looks } = await sight(beats);
-  assert.deepEqual([alive?.beat, looks], [8, LOOKS_BEFORE_TAKING]);
+  assert.deepEqual([alive?.beat, looks], [8, POLLS_BEFORE_TAKEOVER]);
 });
 
 test('a holder counts as dead if its lock file stays unchanged or is removed', async () => {
-  const text = holderText(HOLDER);
-  assert.deepEqual(await sight(() => text), { text, alive: undefined, looks: LOOKS_BEFORE_TAKING });
-  assert.equal((await sight(() => text, { mayHarm: false })).looks, LOOKS_BEFORE_READING);
+  const text = lockFileText(HOLDER);
+  assert.deepEqual(await sight(() => text), { text, alive: undefined, looks: POLLS_BEFORE_TAKEOVER });
+  assert.equal((await sight(() => text, { mayHarm: false })).looks, POLLS_BEFORE_INSPECTION);
   assert.deepEqual(await sight((look) => (look < 3 ? text : undefined)), {
     text: undefined,
     alive: undefined,
@@ -53,5 +58,5 @@ test('a holder counts as dead if its lock file stays unchanged or is removed', a
 });
 
 test('the lock file has the same length for any value of its counter', () => {
-  assert.equal(new Set([0, 9, 10, 1e9].map((beat) => holderText({ ...HOLDER, beat }).length)).size, 1);
+  assert.equal(new Set([0, 9, 10, 1e9].map((beat) => lockFileText({ ...HOLDER, beat }).length)).size, 1);
 });

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { COLLECTOR_FLAGS, wantsRelaunch } from '../src/process/relaunch.ts';
+import { GC_FLAGS, shouldRelaunch } from '../src/process/relaunch.ts';
 
 test('a relaunch silently keeps the pid, the standard input and the environment', () => {
   const script = `
@@ -15,14 +15,14 @@ test('a relaunch silently keeps the pid, the standard input and the environment'
     console.log(process.pid, process.execArgv[0], input, process.env.WORD);`;
   const options = { input: 'in', env: { WORD: 'kept' }, encoding: 'utf8', timeout: 60_000 } as const;
   const { pid, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], options);
-  assert.deepEqual([stdout, stderr], [`${pid} ${COLLECTOR_FLAGS[0]} in kept\n`, '']);
+  assert.deepEqual([stdout, stderr], [`${pid} ${GC_FLAGS[0]} in kept\n`, '']);
 });
 
 test('there is no relaunch with an IPC channel, a /dev/fd argument, a profiler, or explicit GC flags', () => {
   const plain = { flags: [], words: ['start', undefined], hasChannel: false };
-  assert.equal(wantsRelaunch(plain), true);
-  assert.equal(wantsRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);
-  assert.equal(wantsRelaunch({ ...plain, hasChannel: true }), false);
-  assert.equal(wantsRelaunch({ ...plain, words: ['--config=/dev/fd/63'] }), false);
-  assert.equal(wantsRelaunch({ ...plain, flags: ['--max-semi-space-size=16'] }), false);
+  assert.equal(shouldRelaunch(plain), true);
+  assert.equal(shouldRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);
+  assert.equal(shouldRelaunch({ ...plain, hasChannel: true }), false);
+  assert.equal(shouldRelaunch({ ...plain, words: ['--config=/dev/fd/63'] }), false);
+  assert.equal(shouldRelaunch({ ...plain, flags: ['--max-semi-space-size=16'] }), false);
 });

@@ -6,7 +6,7 @@ import { keepHeapSmall } from '../src/process/small-heap.ts';
 
 const MIB = 1024 * 1024;
 
-interface Most {
+interface PeakSizes {
   readonly young: number;
   readonly old: number;
 }
@@ -15,7 +15,7 @@ interface Most {
  * Allocates short-lived objects, keeping 100,000 alive at a time. Returns the peak sizes of the young and old
  * generations.
  */
-function churn(): Most {
+function churn(): PeakSizes {
   const alive: unknown[] = new Array<unknown>(100_000).fill(undefined);
   let [young, old] = [0, 0];
   for (let i = 0; i < 4_000_000; i += 1) {

@@ -10,7 +10,7 @@
  *    `Crash` inside a job propagates unchanged instead of becoming a job failure.
  */
 import { ExecutorError } from '@torc/base/errors';
-import { describeFailure, type Executor, type Job, rebuildFailure } from '@torc/base/ports/executor';
+import { serializeJobFailure, type Executor, type Job, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { SimClock } from './clock.ts';
 import { Crash } from './crash.ts';
 import type { SimRandom } from './random.ts';
@@ -54,9 +54,9 @@ export class SimExecutor implements Executor {
 
   #pause(): Promise<void> {
     const { clock, random, takesMs = [0.1, 5] } = this.#options;
-    const [least, most] = takesMs;
+    const [min, max] = takesMs;
     return new Promise((resolve) => {
-      clock.setTimer(least + random.fraction() * (most - least), resolve);
+      clock.setTimer(min + random.fraction() * (max - min), resolve);
     });
   }
 }
@@ -71,7 +71,7 @@ async function runJob(
     return (await job(input, shared)).slice();
   } catch (error: unknown) {
     if (error instanceof Crash) throw error;
-    throw rebuildFailure(describeFailure(kind, error));
+    throw deserializeJobFailure(serializeJobFailure(kind, error));
   }
 }
 

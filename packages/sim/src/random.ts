@@ -10,19 +10,19 @@
  */
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
-import { type Random, WordRandom } from '@torc/base/ports/random';
+import { type Random, RandomBase } from '@torc/base/ports/random';
 
 /** Four 32-bit words that identify a stream of random numbers. They are also the generator's initial state. */
-export type StreamKey = readonly [number, number, number, number];
+export type RandomStreamKey = readonly [number, number, number, number];
 
-export class SimRandom extends WordRandom implements Random {
-  readonly #key: StreamKey;
+export class SimRandom extends RandomBase implements Random {
+  readonly #key: RandomStreamKey;
   #a: number;
   #b: number;
   #c: number;
   #counter: number;
 
-  constructor(seed: number | string | StreamKey) {
+  constructor(seed: number | string | RandomStreamKey) {
     super();
     this.#key = typeof seed === 'object' ? seed : absorb(INITIAL_KEY, String(seed));
     [this.#a, this.#b, this.#c, this.#counter] = this.#key;
@@ -54,13 +54,13 @@ export class SimRandom extends WordRandom implements Random {
   }
 }
 
-const INITIAL_KEY: StreamKey = [0x9e3779b9, 0x243f6a88, 0xb7e15162, 0x6a09e667];
+const INITIAL_KEY: RandomStreamKey = [0x9e3779b9, 0x243f6a88, 0xb7e15162, 0x6a09e667];
 
 /**
  * Derives the key (seed) of a child random stream by hashing `label` into the parent's key. The label's length is
  * hashed too, so that the labels `a` and then `b` give a different key than the single label `ab`.
  */
-function absorb(key: StreamKey, label: string): StreamKey {
+function absorb(key: RandomStreamKey, label: string): RandomStreamKey {
   let [a, b, c, d] = key;
   for (let i = 0; i <= label.length; i++) {
     const unit = i < label.length ? label.charCodeAt(i) : label.length ^ 0x5bf03635;

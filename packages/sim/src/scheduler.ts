@@ -18,8 +18,8 @@ import type { Timer } from '@torc/base/ports/clock';
 import { type Event, EventQueue } from './event-queue.ts';
 
 /** Thrown when a wait cannot finish: no events are left, or the turn limit was reached. */
-export class Stuck extends Error {
-  override readonly name = 'Stuck';
+export class SimulationStuckError extends Error {
+  override readonly name = 'SimulationStuckError';
 }
 
 export class Scheduler {
@@ -50,10 +50,10 @@ export class Scheduler {
     this.#turnEnds.push(callback);
   }
 
-  /** Runs until no events are left. Throws `Stuck` after `maxTurns` turns. */
+  /** Runs until no events are left. Throws `SimulationStuckError` after `maxTurns` turns. */
   async runUntilIdle(maxTurns: number = MAX_TURNS): Promise<void> {
     if (!(await this.#run(() => false, Number.POSITIVE_INFINITY, maxTurns))) return;
-    throw new Stuck(`still busy after ${maxTurns} turns`);
+    throw new SimulationStuckError(`still busy after ${maxTurns} turns`);
   }
 
   /** Runs until `condition` holds, and returns true. Returns false if no events are left, or after `limitMs`. */
@@ -69,14 +69,15 @@ export class Scheduler {
     this.#nowMs = Math.max(this.#nowMs, endMs);
   }
 
-  /** Runs until `work` settles, and returns its result. Throws `Stuck` if the events run out first. */
+  /** Runs until `work` settles, and returns its result. Throws `SimulationStuckError` if the events run out first. */
   async settle<T>(work: Promise<T>): Promise<T> {
     let settled = false;
     const mark = (): void => {
       settled = true;
     };
     work.then(mark, mark);
-    if (!(await this.runUntil(() => settled))) throw new Stuck('the promise is still pending, but no events are left');
+    if (!(await this.runUntil(() => settled)))
+      throw new SimulationStuckError('the promise is still pending, but no events are left');
     return work;
   }
 

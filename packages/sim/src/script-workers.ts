@@ -7,7 +7,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type {
   CommandRequest,
   Invocation,
-  ScriptEnd,
+  ScriptOutcome,
   ScriptWorkers,
   WorkerRun,
 } from '@torc/commands/scripting/lua/bridge';
@@ -54,7 +54,7 @@ export class SimScriptWorkers implements ScriptWorkers {
   close(): void {}
 
   /** Returns what the script does after the given replies, or `undefined` if it never does anything again. */
-  #replay(invocation: Invocation, replies: readonly Uint8Array[]): CommandRequest | ScriptEnd | undefined {
+  #replay(invocation: Invocation, replies: readonly Uint8Array[]): CommandRequest | ScriptOutcome | undefined {
     const left = replies.values();
     let unanswered: CommandRequest | undefined;
     // A script may change its KEYS and ARGV, so each replay needs its own.

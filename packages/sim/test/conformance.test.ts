@@ -1,15 +1,15 @@
 /** Runs the real ports' conformance suites on the simulated ports, including a disk with faults enabled. */
 import { test } from 'node:test';
-import { CLOCK_CASES, type ClockBench } from '@torc/testkit/conformance/clock';
+import { CLOCK_CASES, type ClockFixture } from '@torc/testkit/conformance/clock';
 import { COMPRESSOR_CASES } from '@torc/testkit/conformance/compressor';
 import { DISK_CASES } from '@torc/testkit/conformance/disk';
-import type { DiskBench } from '@torc/testkit/conformance/disk-bench';
+import type { DiskFixture } from '@torc/testkit/conformance/disk-fixture';
 import { EXECUTOR_CASES } from '@torc/testkit/conformance/executor';
 import { createJobs } from '@torc/testkit/conformance/executor-jobs';
 import { PROBE_CASES } from '@torc/testkit/conformance/probe';
 import { RANDOM_CASES } from '@torc/testkit/conformance/random';
-import type { Case } from '@torc/testkit/conformance/suite';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import type { ConformanceCase } from '@torc/testkit/conformance/suite';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '../src/clock.ts';
 import { SimCompressor } from '../src/compressor.ts';
 import { SimDisk, type SimDiskOptions } from '../src/disk/disk.ts';
@@ -18,7 +18,7 @@ import { SimProbe } from '../src/probe.ts';
 import { SimRandom } from '../src/random.ts';
 import { Scheduler } from '../src/scheduler.ts';
 
-function suite<Bench>(name: string, cases: readonly Case<Bench>[], make: () => Promise<Bench>): void {
+function suite<Bench>(name: string, cases: readonly ConformanceCase<Bench>[], make: () => Promise<Bench>): void {
   for (const each of cases) test(`${name}: ${each.name}`, () => each.run(make));
 }
 
@@ -28,7 +28,7 @@ suite('random', RANDOM_CASES, async () => ({ random: new SimRandom(7), close }))
 suite('compressor', COMPRESSOR_CASES, async () => ({ compressor: new SimCompressor(), close }));
 suite('clock', CLOCK_CASES, async () => clockBench());
 
-suite('silent probe', PROBE_CASES, async () => ({ probe: SILENT_PROBE, planted: [], production: true, close }));
+suite('silent probe', PROBE_CASES, async () => ({ probe: NO_OP_PROBE, planted: [], production: true, close }));
 suite('probe', PROBE_CASES, async () => {
   const planted = ['ack-before-sync', 'tail-not-rewritten'] as const;
   const probe = new SimProbe({ random: new SimRandom(1), cruelty: 0.5, planted });
@@ -56,20 +56,20 @@ suite('disk restored from an image', DISK_CASES, async () => {
   return diskBench({ image: (old.disk as SimDisk).snapshot() });
 });
 
-function diskBench(options: SimDiskOptions): DiskBench {
+function diskBench(options: SimDiskOptions): DiskFixture {
   const clock = new SimClock(new Scheduler());
   const disk = new SimDisk({ clock, random: new SimRandom(5) }, options);
   return { disk, settle: (work) => clock.scheduler.settle(work), close };
 }
 
-function clockBench(): ClockBench {
+function clockBench(): ClockFixture {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   return {
     clock,
     advance: (ms) => scheduler.runFor(ms),
     block: (ms) => clock.block(ms),
-    async escaped(ms) {
+    async nextUncaughtError(ms) {
       try {
         await scheduler.runFor(ms);
       } catch (error: unknown) {

@@ -10,7 +10,7 @@ import { Crash } from '../src/crash.ts';
 import { SimDisk } from '../src/disk/disk.ts';
 import { SimExecutor } from '../src/executor.ts';
 import { SimRandom } from '../src/random.ts';
-import { Scheduler, Stuck } from '../src/scheduler.ts';
+import { Scheduler, SimulationStuckError } from '../src/scheduler.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -73,7 +73,7 @@ test('killing the clock stops a running job at its current step', async () => {
   const work = executor.run('walk', Uint8Array.of(1));
   await clock.scheduler.runUntil(() => steps.length === 2);
   clock.kill();
-  await assert.rejects(clock.scheduler.settle(work), Stuck);
+  await assert.rejects(clock.scheduler.settle(work), SimulationStuckError);
   assert.deepEqual(steps, ['1.0', '1.1']);
 });
 

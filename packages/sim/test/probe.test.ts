@@ -24,12 +24,12 @@ test('the probe counts how often each branch is reached', () => {
 test('the probe forces rare paths at the given rate, with an independent random stream for each', () => {
   const answers = (probe: SimProbe, choice: string): boolean[] =>
     Array.from({ length: 400 }, () => probe.cruel(choice));
-  const alone = answers(make(0.25), 'x');
-  const yes = alone.filter(Boolean).length;
+  const baseline = answers(make(0.25), 'x');
+  const yes = baseline.filter(Boolean).length;
   assert.ok(yes > 70 && yes < 130, String(yes));
   const probe = make(0.25);
   answers(probe, 'y');
-  assert.deepEqual(answers(probe, 'x'), alone);
+  assert.deepEqual(answers(probe, 'x'), baseline);
   assert.ok(!answers(make(0), 'x').includes(true));
   assert.ok(!answers(make(1), 'x').includes(false));
 });

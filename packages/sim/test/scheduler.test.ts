@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../src/clock.ts';
-import { Scheduler, Stuck } from '../src/scheduler.ts';
+import { Scheduler, SimulationStuckError } from '../src/scheduler.ts';
 import { SimRandom } from '../src/random.ts';
 
 test('events run in order of due time, and then in order of creation', async () => {
@@ -67,7 +67,7 @@ test('settle returns the result of a promise, rethrows its error, or throws if n
   const later = (ms: number): Promise<number> => new Promise((resolve) => scheduler.at(ms, () => resolve(ms)));
   assert.equal(await scheduler.settle(later(5).then((ms) => later(ms * 2))), 10);
   await assert.rejects(scheduler.settle(Promise.reject(new RangeError('no'))), RangeError);
-  await assert.rejects(scheduler.settle(new Promise(() => {})), Stuck);
+  await assert.rejects(scheduler.settle(new Promise(() => {})), SimulationStuckError);
 });
 
 test('a second concurrent call that runs the scheduler is rejected', async () => {
@@ -95,7 +95,7 @@ test('runUntil stops at its condition or its time limit, and runFor after its du
   assert.equal(ticks, 15);
   await scheduler.runFor(5);
   assert.equal(scheduler.nowMs(), 145);
-  await assert.rejects(scheduler.runUntilIdle(1000), Stuck);
+  await assert.rejects(scheduler.runUntilIdle(1000), SimulationStuckError);
 });
 
 test('blocking a clock delays its own timers, but not those of other clocks', async () => {

@@ -21,7 +21,7 @@ export const NEEDS_DISK = 2;
 export type CursorCode = typeof AT_END | typeof AT_ENTRY | typeof NEEDS_DISK;
 
 /** A block that a cursor or a lookup needs and that is not in memory. */
-export interface BlockWant {
+export interface BlockRequest {
   readonly owner: BlockOwner;
   readonly handle: BlockHandle;
 }
@@ -34,7 +34,7 @@ export interface Cursor {
   readonly recordStart: number;
   readonly recordEnd: number;
   /** The block to load. Set after `NEEDS_DISK`. */
-  readonly wants: BlockWant | undefined;
+  readonly wants: BlockRequest | undefined;
   /** Moves to the first entry at or above the key. */
   seek(key: Uint8Array, start: number, end: number): CursorCode;
   next(): CursorCode;

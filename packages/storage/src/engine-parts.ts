@@ -6,30 +6,30 @@ import type { Probe } from '@torc/base/ports/probe';
 import { Compactor } from './background/compactor.ts';
 import { Flusher } from './background/flusher.ts';
 import { JobControl } from './background/job-control.ts';
-import { runAside } from './run-aside.ts';
+import { runInBackground } from './background-errors.ts';
 import { Scrubber } from './background/scrubber.ts';
-import type { TablesContext } from './background/tables-context.ts';
+import type { BackgroundContext } from './background/background-context.ts';
 import { BlockCache } from './cache/block-cache.ts';
-import { countedBytes, MemoryBudget } from './cache/memory-budget.ts';
+import { budgetedBytes, MemoryBudget } from './cache/memory-budget.ts';
 import { RecordCache } from './cache/record-cache.ts';
 import type { LogPorts } from './commit-log/commit-log.ts';
 import type { PendingBatches } from './commit-log/pending-batches.ts';
-import type { ForgetRule } from './compaction/forget-rule.ts';
-import { Dropping } from './compaction/dropping.ts';
-import { countDropped } from './compaction/count-dropped.ts';
+import type { PurgeRule } from './compaction/purge-rule.ts';
+import { DropWriteBarrier } from './compaction/drop-write-barrier.ts';
+import { subtractDroppedKeys } from './compaction/key-count-changes.ts';
 import { ExpiryIndex } from './expiry/expiry-index.ts';
 import type { Manifest } from './manifest/manifest.ts';
 import { ChunkPool } from './memtable/chunk-pool.ts';
 import { MemtableSet } from './memtable/memtable-set.ts';
 import type { EngineOptions } from './options.ts';
-import { KnownKeys } from './filter/known-keys.ts';
+import { GlobalKeyFilter } from './filter/global-key-filter.ts';
 import { BlockStore } from './read/block-store.ts';
 import { Lookup } from './read/lookup.ts';
-import { recoverEngine, type Recovered } from './recovery.ts';
-import { Reserve } from './reserve.ts';
+import { recoverEngine, type RecoveredEngine } from './recovery.ts';
+import { DiskReserve } from './disk-reserve.ts';
 import { rangeOfBlock } from './sstable/table-blocks.ts';
-import type { ValueCounts } from './value-counts.ts';
-import { TableShelf } from './version/table-shelf.ts';
+import type { LiveKeyCounts } from './live-key-counts.ts';
+import { VersionSet } from './version/version-set.ts';
 
 export interface EnginePorts extends LogPorts {
   readonly clock: Clock;
@@ -45,7 +45,7 @@ export interface EngineParts {
   readonly probe: Probe;
   readonly compressor: Compressor;
   readonly manifest: Manifest;
-  readonly shelf: TableShelf;
+  readonly versionSet: VersionSet;
   readonly memtables: MemtableSet;
   readonly records: RecordCache;
   readonly cache: BlockCache;
@@ -58,27 +58,27 @@ export interface EngineParts {
   readonly flusher: Flusher;
   readonly compactor: Compactor;
   readonly scrubber: Scrubber;
-  readonly reserve: Reserve;
+  readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
-  readonly counts: ValueCounts;
-  readonly dropping: Dropping;
+  readonly counts: LiveKeyCounts;
+  readonly dropping: DropWriteBarrier;
   readonly expiries: ExpiryIndex;
   /**
    * The dependencies shared by flushes, compactions and scrubs. They are exposed here for background components that
    * are created outside this file.
    */
-  readonly tables: TablesContext;
-  forgetRule: () => ForgetRule | Promise<ForgetRule>;
+  readonly tables: BackgroundContext;
+  purgeRule: () => PurgeRule | Promise<PurgeRule>;
 }
 
 /** Callbacks from the components to the engine. */
-export interface EngineHooks extends Pick<TablesContext, HookOfTables> {
+export interface EngineHooks extends Pick<BackgroundContext, BackgroundHook> {
   readonly pending: PendingBatches;
   /** Commits the open batch. Throws a `Refusal` if the log has stopped, because recent writes may then be lost. */
   readonly commitNow: () => void;
 }
 
-type HookOfTables =
+type BackgroundHook =
   | 'isClosed'
   | 'isFull'
   | 'logSegment'
@@ -89,29 +89,29 @@ type HookOfTables =
   | 'failed'
   | 'changed';
 
-export interface OpenedParts extends Pick<Recovered, 'logged' | 'file' | 'nextBatch' | 'report'> {
+export interface OpenedEngineParts extends Pick<RecoveredEngine, 'logged' | 'file' | 'nextBatch' | 'report'> {
   readonly parts: EngineParts;
 }
 
-export function openParts(ports: EnginePorts, options: EngineOptions, hooks: EngineHooks): OpenedParts {
+export function openEngineParts(ports: EnginePorts, options: EngineOptions, hooks: EngineHooks): OpenedEngineParts {
   const share = (1 + FROZEN_MEMTABLES) * options.memtableBytes;
   const cache = new BlockCache(options.memoryBytes, { poison: ports.probe.cruel('blocks-poisoned') });
   const records = new RecordCache(options.memoryBytes);
-  const budget = new MemoryBudget(countedBytes(options.memoryBytes), share, cache, records);
-  const shelf = new TableShelf(
+  const budget = new MemoryBudget(budgetedBytes(options.memoryBytes), share, cache, records);
+  const versionSet = new VersionSet(
     ports,
-    KnownKeys.forMemory(options.memoryBytes),
+    GlobalKeyFilter.forMemory(options.memoryBytes),
     (number) => cache.dropTable(number),
     (path) => control.remove([path]),
   );
   const newMemtables = (key0: number, key1: number): MemtableSet => new MemtableSet(key0, key1, new ChunkPool(share));
-  const recovered = recoverEngine(ports, options, shelf, newMemtables);
+  const recovered = recoverEngine(ports, options, versionSet, newMemtables);
   const { manifest, memtables, counts, state } = recovered;
   const { hashKey0, hashKey1 } = manifest.contents;
   const blocks = new BlockStore(ports, cache);
   const lookup = new Lookup({
     memtables,
-    shelf,
+    versionSet,
     records,
     blocks,
     hashKey0,
@@ -120,16 +120,16 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
     pending: hooks.pending,
   });
   const control = new JobControl(ports, manifest.contents.nextTable, (work) => {
-    void runAside(ports.clock, work);
+    void runInBackground(ports.clock, work);
   });
-  const context = contextOf(ports, options, hooks, { manifest, memtables, shelf, control }, () => parts);
-  const flusher = new Flusher(context, highestRank(shelf) + 1);
+  const context = contextOf(ports, options, hooks, { manifest, memtables, versionSet, control }, () => parts);
+  const flusher = new Flusher(context, highestRank(versionSet) + 1);
   const compactor = new Compactor(context);
   const parts: EngineParts = {
     probe: ports.probe,
     compressor: ports.compressor,
     manifest,
-    shelf,
+    versionSet,
     memtables,
     records,
     cache,
@@ -141,15 +141,15 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
     flusher,
     compactor,
     scrubber: new Scrubber(context, compactor),
-    reserve: new Reserve(ports.disk, options.reserveBytes),
+    reserve: new DiskReserve(ports.disk, options.reserveBytes),
     state,
     counts,
-    dropping: new Dropping(),
-    expiries: new ExpiryIndex(memtables, shelf, blocks),
+    dropping: new DropWriteBarrier(),
+    expiries: new ExpiryIndex(memtables, versionSet, blocks),
     tables: context,
-    forgetRule: () => ({ horizon: 0, wallMs: 0 }),
+    purgeRule: () => ({ horizon: 0, wallMs: 0 }),
   };
-  budget.setPinned(shelf.pinnedBytes);
+  budget.setPinned(versionSet.pinnedBytes);
   return { ...recovered, parts };
 }
 
@@ -161,9 +161,9 @@ function contextOf(
   ports: EnginePorts,
   options: EngineOptions,
   hooks: EngineHooks,
-  tables: Pick<TablesContext, 'manifest' | 'memtables' | 'shelf' | 'control'>,
+  tables: Pick<BackgroundContext, 'manifest' | 'memtables' | 'versionSet' | 'control'>,
   parts: () => EngineParts,
-): TablesContext {
+): BackgroundContext {
   return {
     disk: ports.disk,
     clock: ports.clock,
@@ -171,19 +171,19 @@ function contextOf(
     options,
     ...tables,
     ...hooks,
-    forgetRule: () => parts().forgetRule(),
+    purgeRule: () => parts().purgeRule(),
     dropped: (keys, plan) => {
       if (keys.length > 0) hooks.commitNow();
-      return countDropped(keys, plan, parts());
+      return subtractDroppedKeys(keys, plan, parts());
     },
     damagedRange: (number, offset) => {
-      const table = tables.shelf.table(number);
+      const table = tables.versionSet.table(number);
       return table === undefined ? undefined : rangeOfBlock(table, offset, ports.compressor);
     },
-    aside: (work) => void runAside(ports.clock, work),
+    inBackground: (work) => void runInBackground(ports.clock, work),
   };
 }
 
-function highestRank(shelf: TableShelf): number {
-  return Math.max(0, ...shelf.current.runs.map(({ rank }) => rank));
+function highestRank(versionSet: VersionSet): number {
+  return Math.max(0, ...versionSet.current.runs.map(({ rank }) => rank));
 }

@@ -4,15 +4,15 @@
  */
 import type { CommitLog } from './commit-log/commit-log.ts';
 
-export type States = readonly (readonly [name: number, value: number])[];
+export type StateVariableUpdates = readonly (readonly [name: number, value: number])[];
 
 /**
  * Sets variables durably with one sync, and returns `true`. If the disk is full, changes nothing and returns `false`.
  */
-export function setStates(state: Map<number, number>, log: CommitLog, values: States): boolean {
+export function setStateVariables(state: Map<number, number>, log: CommitLog, values: StateVariableUpdates): boolean {
   const batch = log.openBatch;
   const before = new Map(state);
-  appendStates(state, log, values);
+  appendStateVariables(state, log, values);
   log.commitNow();
   if (log.durableBatch >= batch) return true;
   state.clear();
@@ -21,7 +21,7 @@ export function setStates(state: Map<number, number>, log: CommitLog, values: St
 }
 
 /** Sets engine state variables in memory, and adds the changes to the commit log's current batch without syncing it. */
-export function appendStates(state: Map<number, number>, log: CommitLog, values: States): void {
+export function appendStateVariables(state: Map<number, number>, log: CommitLog, values: StateVariableUpdates): void {
   for (const [name, value] of values) {
     state.set(name, value);
     log.appendState(name, value);

@@ -3,22 +3,22 @@ import type { Job } from '@torc/base/ports/executor';
 import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
 import { decodeJob, encodeJob, type RemoveJob } from './jobs/job-codec.ts';
-import { Receptions } from './jobs/receive-job.ts';
+import { IncomingTransfers } from './jobs/receive-job.ts';
 import { sampleJob } from './jobs/sample-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
-import { withKnown, type JobPorts } from './jobs/job-parts.ts';
+import { withKeyFilter, type JobPorts } from './jobs/job-resources.ts';
 import { removeIfPossible } from './remove-files.ts';
-import { PieceMemory } from './sstable/piece-memory.ts';
+import { IoBufferPool } from './sstable/io-buffer-pool.ts';
 
 export function storageJobs(
   ports: JobPorts,
 ): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive', Job>> {
-  const parts = { ...ports, pieces: new PieceMemory() };
-  const receptions = new Receptions();
+  const parts = { ...ports, bufferPool: new IoBufferPool() };
+  const receptions = new IncomingTransfers();
   return {
     flush: (input, shared = []) => flushJob(parts, input, shared),
     compact: (input, shared = []) => compactJob(parts, input, shared),
-    receive: (input, shared = []) => receptions.run(withKnown(parts, shared[1]), input, shared[2]),
+    receive: (input, shared = []) => receptions.run(withKeyFilter(parts, shared[1]), input, shared[2]),
     remove: (input) => removeJob(ports, input),
     sample: (input, shared = []) => sampleJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),

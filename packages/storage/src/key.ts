@@ -8,7 +8,7 @@
  * it at the bytes of a key. Those bytes must not change until the call that uses the object returns.
  */
 import { compareBytes, readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 
 export const KEY_PREFIX_BYTES = 6;
 
@@ -43,14 +43,14 @@ export class EngineKey {
   /** The cached key hash, or -1 if it has not been computed. */
   hash = -1;
 
-  aim(bucket: number, bytes: Uint8Array, start: number, end: number): this {
+  pointAt(bucket: number, bytes: Uint8Array, start: number, end: number): this {
     this.bucket = bucket;
     // Pipelined commands have their keys in the same array, so the assignment is usually unnecessary. Skipping it
     // avoids V8's write barrier.
     if (this.bytes !== bytes) this.bytes = bytes;
     this.start = start;
     this.end = end;
-    this.position = positionOf(bytes, start, end);
+    this.position = ringPositionOf(bytes, start, end);
     this.hash = -1;
     return this;
   }
@@ -66,7 +66,7 @@ export class EngineKey {
   }
 
   /** Points this object at an encoded engine key, which includes the prefix. */
-  aimAt(bytes: Uint8Array, start: number, end: number): this {
+  pointAtEncoded(bytes: Uint8Array, start: number, end: number): this {
     this.bucket = bucketAt(bytes, start);
     this.position = readU32BigEndian(bytes, start + 2);
     if (this.bytes !== bytes) this.bytes = bytes;
@@ -80,7 +80,7 @@ export class EngineKey {
 const NO_BYTES = new Uint8Array(0);
 
 /** Returns the bucket and ring position as one number that sorts in key order. */
-export function prefixNumber(bytes: Uint8Array, at: number): number {
+export function keyPrefixAsNumber(bytes: Uint8Array, at: number): number {
   return bucketAt(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
 }
 

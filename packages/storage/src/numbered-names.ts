@@ -7,7 +7,7 @@ export function numberedName(prefix: string, number: number): string {
 }
 
 /** Returns the positive numbers of the `numberedName`s with this prefix, in ascending order. */
-export function numbersAfter(prefix: string, names: readonly string[]): number[] {
+export function parseNumberedNames(prefix: string, names: readonly string[]): number[] {
   return names
     .filter((name) => name.startsWith(prefix) && NUMBER.test(name.slice(prefix.length)))
     .map((name) => Number(name.slice(prefix.length)))

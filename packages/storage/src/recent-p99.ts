@@ -1,22 +1,22 @@
 /** Latency percentiles over a sliding window, so that decisions reflect the disk's current speed. */
 export class RecentP99 {
   /** A copy of the recent durations, taken when the percentiles were last updated. */
-  #judged = new Float64Array(0);
+  #snapshotMs = new Float64Array(0);
   readonly #recentMs: Float64Array;
-  readonly #judgeEvery: number;
+  readonly #updateEvery: number;
   #count = 0;
 
   /**
-   * Keeps the last `window` durations. The percentiles are recomputed each time `judgeEvery` more have been recorded.
+   * Keeps the last `window` durations. The percentiles are recomputed each time `updateEvery` more have been recorded.
    */
-  constructor({ window, judgeEvery }: { window: number; judgeEvery: number }) {
+  constructor({ window, updateEvery }: { window: number; updateEvery: number }) {
     this.#recentMs = new Float64Array(window);
-    this.#judgeEvery = judgeEvery;
+    this.#updateEvery = updateEvery;
   }
 
   /** The 99th percentile as of the last update, or 0 before the first. */
   get ms(): number {
-    return this.#judged.sort()[Math.floor(this.#judged.length * 0.99)] ?? 0;
+    return this.#snapshotMs.sort()[Math.floor(this.#snapshotMs.length * 0.99)] ?? 0;
   }
 
   /**
@@ -26,13 +26,13 @@ export class RecentP99 {
    */
   isBelow(quantile: number, limitMs: number): boolean {
     let below = 0;
-    for (const ms of this.#judged) if (ms < limitMs) below += 1;
-    return below > Math.floor(this.#judged.length * quantile);
+    for (const ms of this.#snapshotMs) if (ms < limitMs) below += 1;
+    return below > Math.floor(this.#snapshotMs.length * quantile);
   }
 
-  forget(): void {
+  reset(): void {
     this.#count = 0;
-    this.#judged = new Float64Array(0);
+    this.#snapshotMs = new Float64Array(0);
   }
 
   /** Records a duration. Returns whether the percentiles were updated. */
@@ -40,9 +40,9 @@ export class RecentP99 {
     const recent = this.#recentMs;
     recent[this.#count % recent.length] = durationMs;
     this.#count += 1;
-    if (this.#count % this.#judgeEvery !== 0) return false;
-    if (this.#judged.length === recent.length) this.#judged.set(recent);
-    else this.#judged = recent.slice(0, this.#count);
+    if (this.#count % this.#updateEvery !== 0) return false;
+    if (this.#snapshotMs.length === recent.length) this.#snapshotMs.set(recent);
+    else this.#snapshotMs = recent.slice(0, this.#count);
     return true;
   }
 }

@@ -3,27 +3,27 @@ import { copyBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { Patch } from '@torc/base/record/patch';
-import { winnerIsTombstone } from '@torc/base/record/single';
-import { keptSince } from './care/kept-log.ts';
-import type { LoggedMemtable } from './care/replaced-in-log.ts';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { firstRetainedSegment } from './maintenance/log-retention.ts';
+import type { MemtableLogRange } from './maintenance/batch-rollback.ts';
 import type { EntrySink } from './commit-log/entry.ts';
 import type { FilePorts, LogFile } from './commit-log/log-file.ts';
 import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFIX } from './commit-log/names.ts';
-import { type CutPlace, LogRecovery, UnfitPatch } from './commit-log/recovery.ts';
-import { DamagePolicy, type Gap } from './commit-log/salvage.ts';
+import { type TruncationPoint, LogRecovery, PatchMismatchError } from './commit-log/recovery.ts';
+import { DamagePolicy, type SalvageGap } from './commit-log/salvage.ts';
 import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { recoverManifest } from './manifest/manifest-recovery.ts';
 import { Manifest } from './manifest/manifest.ts';
-import { whatLacksManifest } from './manifest/missing-manifest.ts';
+import { describeMissingManifest } from './manifest/missing-manifest.ts';
 import type { MemtableSet } from './memtable/memtable-set.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import type { EngineOptions } from './options.ts';
-import { Reserve } from './reserve.ts';
+import { DiskReserve } from './disk-reserve.ts';
 import { tableName, tableNumbers } from './sstable/names.ts';
-import { ValueCounts } from './value-counts.ts';
+import { LiveKeyCounts } from './live-key-counts.ts';
 import { openTables } from './version/open-tables.ts';
-import type { TableShelf } from './version/table-shelf.ts';
+import type { VersionSet } from './version/version-set.ts';
 
 export interface RecoveryReport {
   /** Whether the directory was empty. */
@@ -39,20 +39,20 @@ export interface RecoveryReport {
   readonly keys: number;
   /** Number of unreadable bytes discarded from the end of the log, and where they began. */
   readonly cutBytes: number;
-  readonly cutAt: CutPlace | undefined;
+  readonly cutAt: TruncationPoint | undefined;
   /** Number of unreadable bytes discarded from the end of the manifest. */
   readonly manifestCutBytes: number;
   /** The damaged regions that a salvage skipped. Empty without a salvage. */
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly SalvageGap[];
 }
 
-export interface Recovered {
+export interface RecoveredEngine {
   readonly manifest: Manifest;
   readonly memtables: MemtableSet;
   readonly state: Map<number, number>;
-  readonly counts: ValueCounts;
+  readonly counts: LiveKeyCounts;
   /** The active memtable, together with the part of the commit log that holds its writes. */
-  readonly logged: LoggedMemtable;
+  readonly logged: MemtableLogRange;
   readonly file: LogFile;
   readonly nextBatch: number;
   readonly report: RecoveryReport;
@@ -61,9 +61,9 @@ export interface Recovered {
 export function recoverEngine(
   ports: FilePorts,
   options: EngineOptions,
-  shelf: TableShelf,
+  versionSet: VersionSet,
   makeMemtables: (hashKey0: number, hashKey1: number) => MemtableSet,
-): Recovered {
+): RecoveredEngine {
   const { disk } = ports;
   const policy = new DamagePolicy(options.salvage);
   // Sync the data directory before relying on its listing. The previous process may have created or renamed files
@@ -73,30 +73,30 @@ export function recoverEngine(
   for (const name of names) if (name.endsWith(TEMPORARY_SUFFIX)) disk.remove(name);
   requireManifest(disk, names, policy);
   const found = recoverManifest(ports, policy);
-  const contents = openTables(disk, found.contents, shelf, policy);
+  const contents = openTables(disk, found.contents, versionSet, policy);
   const recovered = { ...found, contents, salvaged: found.salvaged || contents !== found.contents };
   const memtables = makeMemtables(contents.hashKey0, contents.hashKey1);
   // If no memtable has ever been flushed, this directory may still be in the legacy storage format. In that case, its
   // checkpoint file must be loaded before the log is replayed. The keys must also be counted after the replay, because
   // legacy log entries do not say whether they add or remove a key.
   const isUnflushed = contents.logFloor === 0;
-  const counts = new ValueCounts();
+  const counts = new LiveKeyCounts();
   const sink = new MemtableSink(memtables.active.memtable, isUnflushed ? undefined : counts, policy);
   for (const [name, value] of contents.state) sink.state(name, value);
-  const floor = isUnflushed ? readOld(ports, policy, sink) : contents.logFloor;
-  const sureFloor = keptSince(contents.state, recovered.sureFloor);
-  const log = spendReserve(ports, sureFloor, () => {
+  const floor = isUnflushed ? readLegacyCheckpoint(ports, policy, sink) : contents.logFloor;
+  const durableLogFloor = firstRetainedSegment(contents.state, recovered.durableLogFloor);
+  const log = retryWithReserve(ports, durableLogFloor, () => {
     counts.reset(contents.counts);
     return new LogRecovery(ports, policy, sink).run(floor, contents.cleanEnd, found.version);
   });
   // Write the new manifest only after the rest of recovery has succeeded. Once the new manifest exists, startup no
   // longer reads the old one. If recovery then failed, the next startup would not report any damage in the old
   // manifest.
-  const manifest = spendReserve(ports, sureFloor, () =>
+  const manifest = retryWithReserve(ports, durableLogFloor, () =>
     Manifest.begin(ports, { ...recovered, version: log.file.version }),
   );
   if (isUnflushed) countAll(sink.memtable, counts);
-  removeStale(ports, contents.tables, floor, keptSince(contents.state, floor));
+  removeStale(ports, contents.tables, floor, firstRetainedSegment(contents.state, floor));
   const report = {
     fresh: recovered.numbers.length === 0 && floor === 0 && log.batches === 0,
     tables: contents.tables.size,
@@ -120,14 +120,14 @@ export function recoverEngine(
  * the legacy format, which has a log but no manifest.
  */
 function requireManifest(disk: Disk, names: readonly string[], policy: DamagePolicy): void {
-  const detail = whatLacksManifest(disk, names);
+  const detail = describeMissingManifest(disk, names);
   if (detail === undefined) return;
   const path = 'manifest';
-  policy.meet(new DamageError(path, 0, detail), { path, fromBytes: 0, toBytes: 0, firstBatch: 0, detail });
+  policy.handle(new DamageError(path, 0, detail), { path, fromBytes: 0, toBytes: 0, firstBatch: 0, detail });
 }
 
 /** Loads the newest legacy checkpoint file, if there is one. Returns the first log segment to replay after it. */
-function readOld(ports: FilePorts, policy: DamagePolicy, sink: EntrySink): number {
+function readLegacyCheckpoint(ports: FilePorts, policy: DamagePolicy, sink: EntrySink): number {
   const newest = checkpointNumbers(ports.disk.list('')).at(-1);
   if (newest === undefined) return 0;
   readCheckpoint(ports.disk, newest, policy, sink);
@@ -139,14 +139,15 @@ function readOld(ports: FilePorts, policy: DamagePolicy, sink: EntrySink): numbe
  * still start. Space is freed by deleting obsolete log segments and the reserve file, which exists only to hold disk
  * space.
  */
-function spendReserve<T>(ports: FilePorts, sureFloor: number, work: () => T): T {
+function retryWithReserve<T>(ports: FilePorts, durableLogFloor: number, work: () => T): T {
   try {
     return work();
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'full') throw error;
-    new Reserve(ports.disk, 0).release();
+    new DiskReserve(ports.disk, 0).release();
     // Also delete the obsolete segments that were kept for recycling.
-    for (const number of logNumbers(ports.disk.list(''))) if (number < sureFloor) ports.disk.remove(logName(number));
+    for (const number of logNumbers(ports.disk.list('')))
+      if (number < durableLogFloor) ports.disk.remove(logName(number));
     ports.probe.reached('reserve-spent-to-start');
     // Retry now that space has been freed. The retry may replay log entries that the first attempt already applied,
     // which is harmless because replay is idempotent.
@@ -165,7 +166,7 @@ function removeStale(ports: FilePorts, tables: ReadonlyMap<number, unknown>, flo
   disk.syncDirectory('');
 }
 
-function countAll(memtable: Memtable, counts: ValueCounts): void {
+function countAll(memtable: Memtable, counts: LiveKeyCounts): void {
   const key = new EngineKey();
   for (const table of memtable.tables) {
     for (const ref of table.refs()) {
@@ -178,7 +179,7 @@ function countAll(memtable: Memtable, counts: ValueCounts): void {
 class MemtableSink implements EntrySink {
   readonly memtable: Memtable;
   readonly states = new Map<number, number>();
-  readonly #counts: ValueCounts | undefined;
+  readonly #counts: LiveKeyCounts | undefined;
   readonly #policy: DamagePolicy;
   readonly #key = new EngineKey();
   readonly #patch = new Patch();
@@ -188,7 +189,7 @@ class MemtableSink implements EntrySink {
    */
   #batch = 0;
 
-  constructor(memtable: Memtable, counts: ValueCounts | undefined, policy: DamagePolicy) {
+  constructor(memtable: Memtable, counts: LiveKeyCounts | undefined, policy: DamagePolicy) {
     this.#policy = policy;
     this.memtable = memtable;
     memtable.savesReplaced = false;
@@ -197,32 +198,32 @@ class MemtableSink implements EntrySink {
 
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     if (recordStart - keyStart < KEY_PREFIX_BYTES) throw new DamageError('entry', keyStart, 'a key is too short');
-    const key = this.#key.aimAt(bytes, keyStart, recordStart);
+    const key = this.#key.pointAtEncoded(bytes, keyStart, recordStart);
     this.#counts?.count(key.bucket, change, 0);
     const { memtable } = this;
     const found = memtable.find(key);
     const ref = memtable.stage(key, found, recordEnd - recordStart, this.#batch, true);
     copyBytes(bytes, recordStart, recordEnd, memtable.bytesOf(ref), memtable.recordAt(ref));
     memtable.publish(ref, key, found, this.#batch);
-    memtable.settle();
+    memtable.discardUndo();
   }
 
   /** A salvage skips a patch whose base was lost, so the key keeps its last complete version. */
   patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void {
-    if (patchStart - keyStart < KEY_PREFIX_BYTES) throw new UnfitPatch();
+    if (patchStart - keyStart < KEY_PREFIX_BYTES) throw new PatchMismatchError();
     const { memtable } = this;
-    const key = this.#key.aimAt(bytes, keyStart, patchStart);
-    const patch = this.#patch.aim(bytes, patchStart, patchEnd);
+    const key = this.#key.pointAtEncoded(bytes, keyStart, patchStart);
+    const patch = this.#patch.pointAt(bytes, patchStart, patchEnd);
     const found = memtable.find(key);
     const at = found === 0 ? 0 : memtable.recordAt(found);
     if (found !== 0 && patch.fits(memtable.wordsOf(found), at, at + memtable.recordBytes(found))) {
       memtable.patch(found, patch, this.#batch);
-      memtable.settle();
+      memtable.discardUndo();
     } else if (!this.#policy.salvage) {
-      throw new UnfitPatch();
+      throw new PatchMismatchError();
     } else if (this.#policy.gaps.length === 0) {
       const gap = { firstBatch: this.#batch, lastBatch: this.#batch };
-      this.#policy.meet(new DamageError('log', 0, new UnfitPatch().message), gap);
+      this.#policy.handle(new DamageError('log', 0, new PatchMismatchError().message), gap);
     }
   }
 
@@ -236,7 +237,7 @@ class MemtableSink implements EntrySink {
 }
 
 /** Returns the names of the log segments and legacy checkpoint files numbered below `belowSegment`. */
-export function replayableNames(disk: Disk, belowSegment: number): string[] {
+export function logFileNamesBelow(disk: Disk, belowSegment: number): string[] {
   const names = disk.list('');
   const below = (number: number): boolean => number < belowSegment;
   return [
@@ -249,9 +250,9 @@ export function replayableNames(disk: Disk, belowSegment: number): string[] {
  * Preserves the damaged log files by hard-linking them as `salvaged-*`. Call it before flushing the data recovered from
  * them, because a startup after that flush deletes the originals as obsolete.
  */
-export function linkAside(disk: Disk, belowSegment: number): void {
+export function preserveDamagedLogs(disk: Disk, belowSegment: number): void {
   const names = disk.list('');
-  for (const name of replayableNames(disk, belowSegment)) {
+  for (const name of logFileNamesBelow(disk, belowSegment)) {
     if (!names.includes(`salvaged-${name}`)) disk.link(name, `salvaged-${name}`);
   }
   disk.syncDirectory('');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { logName, logNumbers, manifestNumbers } from '../src/commit-log/names.ts';
-import { numberedName, numbersAfter } from '../src/numbered-names.ts';
+import { numberedName, parseNumberedNames } from '../src/numbered-names.ts';
 import { tableName, tableNumbers } from '../src/sstable/names.ts';
 
 test('numbered file names parse back in ascending order, separately for each prefix', () => {
@@ -28,5 +28,5 @@ test('a name is recognized only if it is exactly the prefix and a positive ten-d
     'log-        01',
     'log-',
   ];
-  assert.deepEqual(numbersAfter('log-', [...strange, numberedName('log-', 7)]), [7]);
+  assert.deepEqual(parseNumberedNames('log-', [...strange, numberedName('log-', 7)]), [7]);
 });

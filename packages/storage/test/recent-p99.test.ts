@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RecentP99 } from '../src/recent-p99.ts';
-import { TurnPace } from '../src/turn-pace.ts';
+import { InlineIoPolicy } from '../src/inline-io-policy.ts';
 
 function observe(into: { observe(durationMs: number): void }, times: number, durationMs: number): void {
   for (let n = 0; n < times; n += 1) into.observe(durationMs);
 }
 
 test('the p99 is updated only periodically, and covers only the recent window', () => {
-  const p99 = new RecentP99({ window: 200, judgeEvery: 100 });
+  const p99 = new RecentP99({ window: 200, updateEvery: 100 });
   observe(p99, 98, 1);
   observe(p99, 1, 50);
   assert.equal(p99.ms, 0);
@@ -28,23 +28,23 @@ test('the p99 is updated only periodically, and covers only the recent window', 
 });
 
 test('on a slow disk, all but one in 64 operations use the thread pool until the disk is fast again', () => {
-  const pace = new TurnPace({ p90: 0.2, p99: 10 });
-  assert.ok(pace.inTurn);
+  const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
+  assert.ok(pace.isInline);
   observe(pace, 32, 0.2);
-  const tried = Array.from({ length: 128 }, () => pace.inTurn);
+  const tried = Array.from({ length: 128 }, () => pace.isInline);
   assert.deepEqual(
     tried.flatMap((inTurn, at) => (inTurn ? [at + 1] : [])),
     [64, 128],
   );
   observe(pace, 256, 0.1);
-  assert.deepEqual([pace.inTurn, pace.p99Ms], [true, 0.1]);
+  assert.deepEqual([pace.isInline, pace.p99Ms], [true, 0.1]);
 });
 
 test('after a slow period, fast inline probes grow more frequent until all operations run inline', () => {
-  const pace = new TurnPace({ p90: 0.2, p99: 10 });
+  const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
   const ask = (durationMs: number): number => {
     for (let asked = 1; ; asked += 1) {
-      if (!pace.inTurn) continue;
+      if (!pace.isInline) continue;
       pace.observe(durationMs);
       return asked;
     }
@@ -62,9 +62,9 @@ test('after a slow period, fast inline probes grow more frequent until all opera
 
 test('operations stay inline despite a few slow outliers, unless these take 10 ms or exceed 10 %', () => {
   const interrupted = (slow: number, durationMs: number): boolean => {
-    const pace = new TurnPace({ p90: 0.2, p99: 10 });
+    const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
     for (let n = 0; n < 256; n += 1) pace.observe((n * slow) % 100 < slow ? durationMs : 0.05);
-    return pace.inTurn;
+    return pace.isInline;
   };
   assert.deepEqual([interrupted(1, 3), interrupted(7, 3), interrupted(11, 3)], [true, true, false]);
   assert.deepEqual([interrupted(3, 9.9), interrupted(3, 10)], [true, false]);

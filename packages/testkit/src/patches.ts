@@ -5,19 +5,19 @@ import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import { PAGE, type ValueType } from '@torc/base/record/value-type';
 import type { SimRandom } from '@torc/sim/random';
 
-export interface DrawnPatch {
+export interface RandomPatch {
   readonly patch: Uint8Array;
   readonly result: TorcRecord;
 }
 
 const ACTOR = 5;
 
-export function drawBytes(random: SimRandom, length: number): Uint8Array {
+export function randomBytesOf(random: SimRandom, length: number): Uint8Array {
   return Uint8Array.from({ length }, () => random.below(256));
 }
 
 /** Returns a page, or a head that other actors and an earlier start of its own actor have written, too. */
-export function typedRecord(type: Exclude<ValueType, 0>, stamp: number, value: Uint8Array): TorcRecord {
+export function collectionRecord(type: Exclude<ValueType, 0>, stamp: number, value: Uint8Array): TorcRecord {
   const dot = { actor: ACTOR, stamp };
   const own = { actor: ACTOR, since: stamp, upto: stamp };
   if (type === PAGE) return { vector: [own], siblings: [{ dot, type, value }] };
@@ -28,8 +28,8 @@ export function typedRecord(type: Exclude<ValueType, 0>, stamp: number, value: U
   };
 }
 
-/** Draws up to four splices for a record of `typedRecord`. `stamp` must be above the record's. */
-export function drawPatch(random: SimRandom, base: TorcRecord, stamp: number): DrawnPatch {
+/** Draws up to four splices for a record of `collectionRecord`. `stamp` must be above the record's. */
+export function randomPatch(random: SimRandom, base: TorcRecord, stamp: number): RandomPatch {
   const old = base.siblings[0] as Sibling;
   const isPage = old.type === PAGE;
   const writer = new ByteWriter(256, 28);
@@ -41,7 +41,7 @@ export function drawPatch(random: SimRandom, base: TorcRecord, stamp: number): D
   for (let left = random.below(5); left > 0; left -= 1) {
     const offset = random.below(value.length + 1);
     const removedBytes = random.below(Math.min(value.length - offset, 60) + 1);
-    const inserted = drawBytes(random, random.chance(0.3) ? removedBytes : random.below(60));
+    const inserted = randomBytesOf(random, random.chance(0.3) ? removedBytes : random.below(60));
     const at = writer.grow(6);
     for (const [n, field] of [offset, removedBytes, inserted.length].entries())
       writeU16(writer.bytes, at + 2 * n, field);

@@ -1,8 +1,8 @@
 /** A paged scan of keys with their values, for tests and benchmarks of the `RecordWalk` iterator. */
-import { winnerIsLive, winnerValueAt, winnerValueBytes } from '@torc/base/record/single';
+import { winnerIsLive, winnerValueOffset, winnerValueBytes } from '@torc/base/record/encoded-record';
 import type { TorcNode } from '@torc/node/node';
 import { bucketRange } from '@torc/node/store/ranges';
-import { RecordWalk, type ScanPlace } from '@torc/node/store/record-walk';
+import { RecordWalk, type ScanResumePoint } from '@torc/node/store/record-walk';
 
 /** Receives a key and its value as byte ranges, which are valid only during the call. */
 type ValueVisit = (
@@ -25,22 +25,22 @@ const PAUSE_EVERY = 1024;
 export async function scanValues(
   node: TorcNode,
   db: number,
-  after: ScanPlace | undefined,
+  after: ScanResumePoint | undefined,
   limit: number,
   visit: ValueVisit,
-): Promise<ScanPlace | undefined> {
+): Promise<ScanResumePoint | undefined> {
   const { engine } = node;
   const wallMs = node.wallMs();
   const snapshot = engine.snapshots.take();
   try {
     const walk = new RecordWalk(engine, snapshot, bucketRange(db));
     let left = limit;
-    let last: ScanPlace | undefined;
+    let last: ScanResumePoint | undefined;
     for (let more = await walk.begin(after); more; more = walk.nextNow() ?? (await walk.next())) {
       if (left === 0) return last;
       if (!winnerIsLive(walk.recordBytes, walk.recordStart, wallMs)) continue;
       const { key, recordBytes, recordStart } = walk;
-      const value = winnerValueAt(recordBytes, recordStart);
+      const value = winnerValueOffset(recordBytes, recordStart);
       visit(key.bytes, key.start, key.end, recordBytes, value, value + winnerValueBytes(recordBytes, recordStart));
       left -= 1;
       // At the last key of the page, save the position from which the next page continues. This is not done for every

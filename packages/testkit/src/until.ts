@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * The minimum and maximum polling interval. The interval grows as the wait gets longer, so that polling does not slow
  * down the process being polled.
  */
-const leastPauseMs = 5;
-const mostPauseMs = 100;
+const minPauseMs = 5;
+const maxPauseMs = 100;
 
 /** Resolves to the first result of `ask` that is not `undefined`. */
 export async function until<T>(
@@ -20,7 +20,7 @@ export async function until<T>(
     if (answer !== undefined) return answer;
     const waitedMs = performance.now() - beganMs;
     if (waitedMs > limitMs) throw new Error(`${what}: not within ${limitMs} ms`);
-    await sleep(Math.min(Math.max(waitedMs / 20, leastPauseMs), mostPauseMs));
+    await sleep(Math.min(Math.max(waitedMs / 20, minPauseMs), maxPauseMs));
   }
 }
 

@@ -3,7 +3,7 @@ import { env } from 'node:process';
 import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
 import { TorcError } from '@torc/client/api/errors';
-import { MACHINE, requireUsable } from '@torc/client/socket';
+import { NODE_JS_PLATFORM, requireSecureContext } from '@torc/client/socket';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 
 /**
@@ -14,8 +14,8 @@ export async function connect(options: ConnectOptions | string = {}): Promise<St
   const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : options;
   const url = given.url ?? (given.nodes === undefined ? env['TORC_URL'] || undefined : undefined);
   const password = given.password ?? (passwordFile === undefined ? undefined : passwordIn(passwordFile));
-  if (typeof given.tls === 'object') requireUsable(given.tls);
-  return connectWith(MACHINE, { ...given, url, password });
+  if (typeof given.tls === 'object') requireSecureContext(given.tls);
+  return connectWith(NODE_JS_PLATFORM, { ...given, url, password });
 }
 
 function passwordIn(path: string): string {
@@ -35,7 +35,7 @@ export { Context } from '@torc/client/api/context';
 export type { Applied, Met, Reading, Resolution } from '@torc/client/api/driver';
 export { TorcError };
 export { UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
-export type { Level } from '@torc/base/level';
+export type { Level } from '@torc/base/consistency-level';
 export { latest, unionOfSets, type Resolver } from '@torc/client/api/resolvers';
 export type { Session } from '@torc/client/api/session';
 export type {

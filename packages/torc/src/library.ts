@@ -15,7 +15,7 @@ export type { CallOptions } from '@torc/client/api/call';
 export { Context } from '@torc/client/api/context';
 export type { Applied, Met, Reading, Resolution } from '@torc/client/api/driver';
 export { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
-export type { Level } from '@torc/base/level';
+export type { Level } from '@torc/base/consistency-level';
 export { latest, unionOfSets, type Resolver } from '@torc/client/api/resolvers';
 export type { Session } from '@torc/client/api/session';
 export type {

@@ -8,10 +8,10 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
 import { cluster, TorcError, type Cluster, type ClusterNode, type Level } from 'torc';
-import { plainMix } from '@torc/testkit/nemesis/mixes';
-import { judgeHistories, OrderedLoad } from '@torc/testkit/nemesis/ordered-load';
+import { getSetDelMix } from '@torc/testkit/nemesis/command-mixes';
+import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
 import { SlotHistory, type Caller } from '@torc/testkit/nemesis/slot-history';
-import type { Result, Words } from '@torc/testkit/nemesis/string-model';
+import type { Result, CommandWords } from '@torc/testkit/nemesis/string-model';
 import { until } from '@torc/testkit/until';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
@@ -19,7 +19,7 @@ const LIMIT_MS = 60_000;
 const REJECTED: ReadonlySet<string> = new Set(['unavailable', 'timed-out', 'closed']);
 
 function callerAt({ name, store }: ClusterNode, level: Level): Caller {
-  const run = async ([command, key = '', value = '']: Words): Promise<Result> => {
+  const run = async ([command, key = '', value = '']: CommandWords): Promise<Result> => {
     if (command === 'GET') {
       const { values, met } = await store.read(key, { level });
       if (level === 'quorum' && met === 'eventual') throw new TorcError('unavailable', 'served without a leader');
@@ -66,10 +66,10 @@ for (const nodes of [3, 5]) {
     t.diagnostic(`TORC_SEED=${seed}`);
     const random = new SimRandom(`${seed} ${nodes}`);
     const ring = await cluster({ nodes });
-    const load = new OrderedLoad();
+    const load = new LinearizabilityLoad();
     t.after(() => load.finish().then(() => ring.close()));
     for (let n = 0; n < 15; n += 1) {
-      load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), plainMix, random.fork(`client ${n}`), 10);
+      load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), getSetDelMix, random.fork(`client ${n}`), 10);
     }
     for (const node of ring.nodes) {
       load.add(callerAt(node, 'quorum'), ([key]) => [[['GET', key]]], random.fork(`reader ${node.name}`), 10);
@@ -88,7 +88,7 @@ for (const nodes of [3, 5]) {
       await until(`calls are answered after ${name}`, LIMIT_MS, () => load.answeredCalls >= enough || undefined);
     }
     await load.finish();
-    const disorders = await judgeHistories(load.histories, callerAt(ring.node(1), 'strict'));
+    const disorders = await checkLinearizability(load.histories, callerAt(ring.node(1), 'strict'));
     t.diagnostic(`${load.answeredCalls} calls answered, ${load.unknown} unknown, ${load.histories.length} histories`);
     const lines = [`TORC_SEED=${seed}`, ...disorders.map(({ text }) => text), ...(disorders[0]?.evidence ?? [])];
     assert.equal(disorders.length, 0, lines.join('\n'));
@@ -99,7 +99,7 @@ test('the linearizability checker detects a stale read at level one on a partiti
   const ring = await cluster({ nodes: 3 });
   t.after(() => ring.close());
   const history = new SlotHistory('stale');
-  const answered = (number: number, level: Level, ...words: Words): Promise<true> =>
+  const answered = (number: number, level: Level, ...words: CommandWords): Promise<true> =>
     until(words.join(' '), LIMIT_MS, async () => {
       const { kind } = await history.call(callerAt(ring.node(number), level), [words]);
       return kind === 'answered' || undefined;

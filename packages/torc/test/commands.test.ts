@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { say, textOf as textOfReply } from '@torc/testkit/clients/user-talk';
+import { sendCommandLine, textOf as textOfReply } from '@torc/testkit/clients/acl-client';
 import { connect } from '../src/client.ts';
 import { cluster, open, type Store } from '../src/library.ts';
 
@@ -45,7 +45,7 @@ test('an embedded node runs commands, and shares its data with Redis clients', a
       await remote.close();
     }
     using client = await RawClient.connect(port);
-    const popped = say(client, 'BRPOP shared 0');
+    const popped = sendCommandLine(client, 'BRPOP shared 0');
     await torc.command(['LPUSH', 'shared', 'job']);
     assert.equal(await popped, 'shared job');
   } finally {
@@ -61,17 +61,17 @@ test('a cluster runs commands, and its nodes listen on the same ports after a re
     const { port } = await ring.listen();
     const other = await ring.node(2).listen();
     using before = await RawClient.connect(port);
-    await say(before, 'SELECT 1');
+    await sendCommandLine(before, 'SELECT 1');
     const sha = textOfReply(await before.command('SCRIPT', 'LOAD', "return redis.call('SADD', 'set', ARGV[1])"));
     using second = await RawClient.connect(other.port);
-    await say(second, 'SELECT 1');
-    assert.equal(await say(second, `EVALSHA ${sha} 0 a`), '1');
+    await sendCommandLine(second, 'SELECT 1');
+    assert.equal(await sendCommandLine(second, `EVALSHA ${sha} 0 a`), '1');
     await ring.node(1).kill();
     await ring.node(1).start();
     await ring.settled();
     using after = await RawClient.connect(port);
-    await say(after, 'SELECT 1');
-    assert.equal(await say(after, 'SMEMBERS set'), 'a');
+    await sendCommandLine(after, 'SELECT 1');
+    assert.equal(await sendCommandLine(after, 'SMEMBERS set'), 'a');
   } finally {
     await ring.close();
   }

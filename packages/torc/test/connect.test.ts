@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
 import { connect } from '../src/client.ts';
 
 test('a user limited to reads and writes of one key prefix can connect, with TLS or TORC_URL', async () => {

@@ -11,12 +11,12 @@ import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { pack } from '../../../tools/pack/stage.ts';
 import { root } from '../../../tools/root.ts';
-import { serveOnce, versionOf } from '../../../tools/smoke/serve.ts';
+import { smokeTestServer, versionOf } from '../../../tools/smoke/serve.ts';
 import { filesUnder } from '../../../tools/source/files.ts';
-import { COMPILERS, fetchOutside, NODES, outside, PNPM, YARN } from './outside.ts';
+import { COMPILERS, installExternalTools, NODE_JS_BINARIES, runOutsideCheckout, PNPM, YARN } from './external-tools.ts';
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
-const [oldest = '', , newer = ''] = NODES;
+const [oldest = '', , newer = ''] = NODE_JS_BINARIES;
 
 /** The first program of the README: it writes and reads `hello`. */
 const PROGRAM = /^```js\n(.*?)^```/ms.exec(readFileSync(join(root, 'README.md'), 'utf8'))?.[1] ?? '';
@@ -62,7 +62,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'torc-pack-'));
     tarball = pack(join(folder, 'torc'));
-    await fetchOutside();
+    await installExternalTools();
   });
 
   after(() => rm(folder, { recursive: true, force: true }));
@@ -79,14 +79,14 @@ describe('the npm package', { timeout: 900_000 }, () => {
   async function works(directory: string, node: string): Promise<void> {
     const command = join(directory, 'node_modules', 'torc', 'dist', 'torc', 'main.js');
     assert.equal(await versionOf([node, command]), version);
-    await serveOnce([node, command]);
+    await smokeTestServer([node, command]);
     await writeFile(join(directory, 'first.mjs'), PROGRAM);
-    assert.equal(await outside(directory, node, 'first.mjs'), 'hello\n');
+    assert.equal(await runOutsideCheckout(directory, node, 'first.mjs'), 'hello\n');
     await rm(join(directory, 'data'), { recursive: true });
   }
 
   it('contains the built files, and neither sources nor tests', async () => {
-    const paths = (await outside(folder, 'tar', '-tzf', tarball)).trim().split('\n');
+    const paths = (await runOutsideCheckout(folder, 'tar', '-tzf', tarball)).trim().split('\n');
     for (const wanted of ['package.json', 'README.md', 'LICENSE', 'dist/torc/main.js', 'dist/torc/client.d.ts']) {
       assert.ok(paths.includes(`package/${wanted}`), `${wanted} is not in the tarball`);
     }
@@ -99,16 +99,16 @@ describe('the npm package', { timeout: 900_000 }, () => {
 
   it('installs with npm, runs on every supported Node version, and type-checks with each compiler', async () => {
     const directory = await project('npm');
-    await outside(directory, 'npm', 'install', '--prefer-offline', tarball);
+    await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', tarball);
     assert.equal(await versionOf([join(directory, 'node_modules', '.bin', 'torc')]), version);
-    for (const node of NODES) await works(directory, node);
+    for (const node of NODE_JS_BINARIES) await works(directory, node);
     await writeFile(join(directory, 'more.mjs'), MORE);
-    assert.equal(await outside(directory, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
+    assert.equal(await runOutsideCheckout(directory, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
 
     await writeFile(join(directory, 'use.mts'), TYPED);
     for (const compiler of COMPILERS) {
-      await outside(directory, newer, compiler, '--init');
-      await outside(directory, newer, compiler, '--noEmit', '--skipLibCheck', 'false');
+      await runOutsideCheckout(directory, newer, compiler, '--init');
+      await runOutsideCheckout(directory, newer, compiler, '--noEmit', '--skipLibCheck', 'false');
       await rm(join(directory, 'tsconfig.json'));
     }
   });
@@ -119,21 +119,21 @@ describe('the npm package', { timeout: 900_000 }, () => {
     const path = /^npm install --global --prefix \S+ (\S+)/m.exec(page)?.[1]?.replace('*', version) ?? '';
     assert.match(path, /^\.\//, 'npm takes a path without ./ for a GitHub repository');
     await cp(tarball, join(folder, path));
-    await outside(folder, 'npm', 'install', '--global', '--prefix', prefix, '--prefer-offline', path);
+    await runOutsideCheckout(folder, 'npm', 'install', '--global', '--prefix', prefix, '--prefer-offline', path);
     const command = join(prefix, 'bin', 'torc');
     assert.equal(await versionOf([command]), version);
-    await serveOnce([command]);
+    await smokeTestServer([command]);
   });
 
   it('runs with npx, and installs with pnpm and Yarn 1', async () => {
     const directory = await project('npx');
     await cp(tarball, join(directory, 'torc.tgz'));
-    assert.equal(await outside(directory, 'npx', '--yes', './torc.tgz', '--version'), `${version}\n`);
+    assert.equal(await runOutsideCheckout(directory, 'npx', '--yes', './torc.tgz', '--version'), `${version}\n`);
     const pnpm = await project('pnpm');
-    await outside(pnpm, newer, PNPM, 'add', '--prefer-offline', tarball);
+    await runOutsideCheckout(pnpm, newer, PNPM, 'add', '--prefer-offline', tarball);
     await works(pnpm, newer);
     const yarn = await project('yarn');
-    await outside(yarn, newer, YARN, 'add', `file:${tarball}`);
+    await runOutsideCheckout(yarn, newer, YARN, 'add', `file:${tarball}`);
     await works(yarn, newer);
   });
 
@@ -145,12 +145,12 @@ describe('the npm package', { timeout: 900_000 }, () => {
       await cp(join(root, path), join(repository, path));
     }
     const git = (...args: readonly string[]): Promise<string> =>
-      outside(repository, 'git', '-c', 'user.name=torc', '-c', 'user.email=torc@localhost', ...args);
+      runOutsideCheckout(repository, 'git', '-c', 'user.name=torc', '-c', 'user.email=torc@localhost', ...args);
     await git('init', '--quiet');
     await git('add', '--all');
     await git('commit', '--quiet', '--message', 'All of it');
     const directory = await project('git');
-    await outside(directory, 'npm', 'install', '--prefer-offline', `git+file://${repository}`);
+    await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', `git+file://${repository}`);
     await works(directory, newer);
   });
 });

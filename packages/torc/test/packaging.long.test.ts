@@ -13,10 +13,10 @@ import { createInterface } from 'node:readline';
 import { after, before, describe, it } from 'node:test';
 import { pack } from '../../../tools/pack/stage.ts';
 import { root } from '../../../tools/root.ts';
-import { findMachineNode } from '../../../tools/smoke/machine-node.ts';
+import { findSystemNodeJs } from '../../../tools/smoke/system-nodejs.ts';
 
 const limitMs = 60_000;
-const machine = findMachineNode();
+const machine = findSystemNodeJs();
 const verifies = spawnSync('systemd-analyze', ['--version']).status === 0;
 
 /** The Dockerfile's instructions and their arguments, with continuation lines joined. */

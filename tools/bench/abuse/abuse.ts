@@ -23,7 +23,7 @@ const ASKED_VALUES = 200;
 const AIM_P99_MS = 50;
 const AIM_GROWN_MIB = 128;
 
-export async function benchAbuse(options: AbuseBenchOptions): Promise<void> {
+export async function benchAbusiveClients(options: AbuseBenchOptions): Promise<void> {
   const folder = makeDataRoot(options.dataFolder);
   const machine = describeMachine(folder);
   const server = options.port === 0 ? await startNode(folder) : undefined;
@@ -43,7 +43,7 @@ export async function benchAbuse(options: AbuseBenchOptions): Promise<void> {
       greedy.push(socket);
     }
     const during = await measure(other, options.seconds, () => residentMib(pid));
-    const grownMib = Math.max(0, during.mostMib - baseMib);
+    const grownMib = Math.max(0, during.maxMib - baseMib);
     const lines = [
       machineText(machine, `Node ${process.version}`),
       `${options.clients} clients ask for ${ASKED_VALUES} MiB each and do not read; another waits for GET, in ms:`,
@@ -67,27 +67,27 @@ export async function benchAbuse(options: AbuseBenchOptions): Promise<void> {
 interface Waits {
   readonly p50Ms: number;
   readonly p99Ms: number;
-  readonly mostMs: number;
-  readonly mostMib: number;
+  readonly maxMs: number;
+  readonly maxMib: number;
 }
 
 async function measure(other: Socket, seconds: number, memory: () => number = () => 0): Promise<Waits> {
   const waits: number[] = [];
-  let mostMib = 0;
+  let maxMib = 0;
   const endMs = performance.now() + seconds * 1000;
   while (performance.now() < endMs) {
     const beganMs = performance.now();
     await ask(other, ['GET', 'abuse:small']);
     waits.push(performance.now() - beganMs);
-    mostMib = Math.max(mostMib, memory());
+    maxMib = Math.max(maxMib, memory());
   }
   waits.sort((a, b) => a - b);
   const at = (share: number): number => waits[Math.min(waits.length - 1, Math.floor(waits.length * share))] ?? 0;
-  return { p50Ms: at(0.5), p99Ms: at(0.99), mostMs: at(1), mostMib };
+  return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1), maxMib };
 }
 
-function show({ p50Ms, p99Ms, mostMs }: Waits): string {
-  return [p50Ms, p99Ms, mostMs].map((ms) => ms.toFixed(2).padStart(8)).join('');
+function show({ p50Ms, p99Ms, maxMs }: Waits): string {
+  return [p50Ms, p99Ms, maxMs].map((ms) => ms.toFixed(2).padStart(8)).join('');
 }
 
 function startNode(folder: string): Promise<ServerProcess> {

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { whole } from '../arguments.ts';
+import { parseInteger } from '../arguments.ts';
 
 export interface AbuseBenchOptions {
   /** The port of a running node, or 0 to start one. */
@@ -32,9 +32,9 @@ export function parseAbuseOptions(args: readonly string[]): AbuseBenchOptions | 
   });
   if (values.help) return undefined;
   return {
-    port: whole('--port', values.port ?? '0', 0, 65_535),
-    clients: whole('--clients', values.clients ?? '20', 1, 1000),
-    seconds: whole('--seconds', values.seconds ?? '5', 1, 600),
+    port: parseInteger('--port', values.port ?? '0', 0, 65_535),
+    clients: parseInteger('--clients', values.clients ?? '20', 1, 1000),
+    seconds: parseInteger('--seconds', values.seconds ?? '5', 1, 600),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };
 }

@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import type { ServerProcess } from '../server-process.ts';
-import { spreadOf } from '../spread.ts';
-import { machineText, mebibytes, ratio, table } from '../text.ts';
-import { keyCountOf, loadedNodes, TORC, write } from './loaded-nodes.ts';
+import { minMedianMaxOf } from '../statistics.ts';
+import { machineText, mebibytesText, ratioText, renderTable } from '../text.ts';
+import { keyCountOf, startLoadedNodes, TORC_NODE_ARGS, writeKeys } from './loaded-nodes.ts';
 import type { BackupBenchOptions } from './options.ts';
 
 const run = promisify(execFile);
@@ -27,7 +27,7 @@ export async function benchBackup(options: BackupBenchOptions): Promise<void> {
   const folder = makeDataRoot(options.dataFolder);
   const machine = describeMachine(folder);
   const nodesFolder = options.keptFolder ?? folder;
-  const servers = await loadedNodes(nodesFolder, options);
+  const servers = await startLoadedNodes(nodesFolder, options);
   try {
     const port = servers[0]?.port ?? 0;
     const target = join(folder, 'target');
@@ -40,7 +40,7 @@ export async function benchBackup(options: BackupBenchOptions): Promise<void> {
       full.push(await backUp(servers, target));
     }
     const keyCount = keyCountOf(options);
-    await write(port, Math.ceil(keyCount / 100), valueBytes, () => randomInt(keyCount));
+    await writeKeys(port, Math.ceil(keyCount / 100), valueBytes, () => randomInt(keyCount));
     const incremental = await backUp(servers, target);
     process.stdout.write(`${machineText(machine, `${megabytes} MB on ${nodes} node(s)`)}\n`);
     process.stdout.write(report(copySeconds, full, incremental));
@@ -51,20 +51,20 @@ export async function benchBackup(options: BackupBenchOptions): Promise<void> {
 }
 
 function report(copies: readonly number[], fulls: readonly Measured[], incremental: Measured): string {
-  const copied = spreadOf(copies);
+  const copied = minMedianMaxOf(copies);
   const full = fulls.toSorted((a, b) => a.seconds - b.seconds)[fulls.length >> 1] as Measured;
   const rows = Object.entries({ full, incremental }).map(([name, measured]) => [
     name,
     measured.seconds.toFixed(1),
-    ratio(copied.median / measured.seconds),
+    ratioText(copied.median / measured.seconds),
     measured.cpuSeconds.toFixed(1),
-    mebibytes(measured.transferredBytes),
+    mebibytesText(measured.transferredBytes),
     `${((100 * measured.transferredBytes) / full.transferredBytes).toFixed(1)} %`,
-    mebibytes(measured.addedBytes),
+    mebibytesText(measured.addedBytes),
   ]);
   const head = ['backup', 'seconds', 'speed / cp', "nodes' CPU s", 'transferred', 'of full', 'stored'];
   const [median, min, max] = [copied.median, copied.min, copied.max].map((seconds) => seconds.toFixed(1));
-  return `cp and sync: ${median} s (${min} to ${max})\n${table(head, rows)}\n`;
+  return `cp and sync: ${median} s (${min} to ${max})\n${renderTable(head, rows)}\n`;
 }
 
 async function clear(target: string): Promise<void> {
@@ -81,7 +81,7 @@ async function copy(dataFolder: string, target: string): Promise<number> {
 
 async function backUp(servers: readonly ServerProcess[], target: string): Promise<Measured> {
   const cpuMs = (): number => servers.reduce((sum, server) => sum + server.cpuMs(), 0);
-  const args = [...TORC, 'backup', 'create', target, '--port', String(servers[0]?.port), '--json'];
+  const args = [...TORC_NODE_ARGS, 'backup', 'create', target, '--port', String(servers[0]?.port), '--json'];
   const cpuMsBefore = cpuMs();
   const [seconds, { stdout }] = await timed(() => run(process.execPath, args));
   const { transferredBytes, addedBytes } = JSON.parse(stdout) as Measured;

@@ -7,14 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { mainFileOf, nodeNames, ringPrograms } from '../ring.ts';
+import { mainFileOf, nodeNames, ringNodeCommands } from '../ring.ts';
 import { freePort, type ServerProcess, startServer } from '../server-process.ts';
 import type { BackupBenchOptions } from './options.ts';
 
 const BATCH_KEYS = 2000;
 const MAX_ATTEMPTS = 600;
 
-export const TORC: readonly string[] = ['--conditions=torc-src', mainFileOf()];
+export const TORC_NODE_ARGS: readonly string[] = ['--conditions=torc-src', mainFileOf()];
 
 /** A ring must restart with the ports that it was founded with. */
 interface Start {
@@ -26,7 +26,7 @@ export function keyCountOf({ megabytes, valueBytes }: BackupBenchOptions): numbe
   return Math.ceil((megabytes * 1e6) / valueBytes);
 }
 
-export async function loadedNodes(folder: string, options: BackupBenchOptions): Promise<ServerProcess[]> {
+export async function startLoadedNodes(folder: string, options: BackupBenchOptions): Promise<ServerProcess[]> {
   const { megabytes, valueBytes, nodes } = options;
   const receipt = join(folder, `loaded-${megabytes}-${valueBytes}-${nodes}.json`);
   if (existsSync(receipt)) return startAll(JSON.parse(readFileSync(receipt, 'utf8')) as Start[]);
@@ -35,15 +35,15 @@ export async function loadedNodes(folder: string, options: BackupBenchOptions): 
   const starts = await plannedStarts(folder, nodes);
   const servers = await startAll(starts);
   const port = servers[0]?.port ?? 0;
-  await write(port, keyCountOf(options), valueBytes, (index) => index);
+  await writeKeys(port, keyCountOf(options), valueBytes, (index) => index);
   // Neither contender should compete with compactions, or copy data that they are about to replace.
-  await promisify(execFile)(process.execPath, [...TORC, 'compact', '--port', String(port)]);
+  await promisify(execFile)(process.execPath, [...TORC_NODE_ARGS, 'compact', '--port', String(port)]);
   writeFileSync(receipt, JSON.stringify(starts));
   return servers;
 }
 
 /** Writes that an overloaded node rejects are repeated. */
-export async function write(
+export async function writeKeys(
   port: number,
   count: number,
   valueBytes: number,
@@ -72,8 +72,8 @@ export async function write(
 
 async function plannedStarts(folder: string, count: number): Promise<Start[]> {
   if (count > 1) {
-    const programs = await ringPrograms(folder, mainFileOf(), [], nodeNames(count));
-    return programs.map(({ args, port = 0 }) => ({ args: args.slice(TORC.length), port }));
+    const programs = await ringNodeCommands(folder, mainFileOf(), [], nodeNames(count));
+    return programs.map(({ args, port = 0 }) => ({ args: args.slice(TORC_NODE_ARGS.length), port }));
   }
   const port = await freePort();
   return [{ args: ['start', '--port', String(port), '--data', join(folder, 'n1')], port }];
@@ -82,6 +82,8 @@ async function plannedStarts(folder: string, count: number): Promise<Start[]> {
 function startAll(starts: readonly Start[]): Promise<ServerProcess[]> {
   const ready = starts.length > 1 ? /^torc joined/m : /^torc ready/m;
   return Promise.all(
-    starts.map(({ args, port }) => startServer({ file: process.execPath, args: [...TORC, ...args], ready, port })),
+    starts.map(({ args, port }) =>
+      startServer({ file: process.execPath, args: [...TORC_NODE_ARGS, ...args], ready, port }),
+    ),
   );
 }

@@ -1,8 +1,8 @@
 /** The options of `npm run bench -- backup`, and their help. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { whole } from '../arguments.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { parseInteger } from '../arguments.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface BackupBenchOptions extends Pick<RunOptions, 'rounds' | 'jsonFile' | 'dataFolder'> {
   readonly megabytes: number;
@@ -30,7 +30,17 @@ data. Then overwrites a random 1 % of the keys, and counts the bytes that an inc
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseBackupOptions(args: readonly string[]): BackupBenchOptions | undefined {
   const { rounds, json, dir, quick, help } = runArguments;
-  const options = { rounds, json, dir, quick, help, keep: text, megabytes: text, 'value-bytes': text, nodes: text };
+  const options = {
+    rounds,
+    json,
+    dir,
+    quick,
+    help,
+    keep: STRING_OPTION,
+    megabytes: STRING_OPTION,
+    'value-bytes': STRING_OPTION,
+    nodes: STRING_OPTION,
+  };
   const { values } = parseArgs({ args: [...args], options });
   if (values.help) return undefined;
   const run = runOptions('backup', values, { rounds: 3, seconds: 1 });
@@ -39,8 +49,8 @@ export function parseBackupOptions(args: readonly string[]): BackupBenchOptions 
     jsonFile: run.jsonFile,
     dataFolder: run.dataFolder,
     keptFolder: values.keep === undefined ? undefined : resolve(values.keep),
-    megabytes: whole('--megabytes', values.megabytes ?? (values.quick ? '50' : '5000'), 1, 1_000_000),
-    valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 2, 100_000),
-    nodes: whole('--nodes', values.nodes ?? '3', 1, 3),
+    megabytes: parseInteger('--megabytes', values.megabytes ?? (values.quick ? '50' : '5000'), 1, 1_000_000),
+    valueBytes: parseInteger('--value-bytes', values['value-bytes'] ?? '1000', 2, 100_000),
+    nodes: parseInteger('--nodes', values.nodes ?? '3', 1, 3),
   };
 }

@@ -9,21 +9,21 @@ import { progressText } from '../../progress.ts';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { machineText } from '../text.ts';
-import { requireRedisBenchmark } from './benchmark-load.ts';
-import { type ClusterName, clusterNames, contenders } from './contenders/table.ts';
-import { Entrant, generatorOf } from './entrant.ts';
+import { requireRedisBenchmark } from './redis-benchmark-driver.ts';
+import { type ContenderName, contenderNames, contenders } from './contenders/table.ts';
+import { RunningContender, chooseLoadGenerator } from './running-contender.ts';
 import { fillCluster, VALUE_BYTES } from './load.ts';
 import type { ClusterOptions } from './options.ts';
-import { clusterReport, ringAimsReport } from './report.ts';
-import { judgeRingAims } from './ring-aims.ts';
+import { clusterReport, ringTargetsReport } from './report.ts';
+import { checkRingTargets } from './ring-targets.ts';
 import {
-  type ClusterMeasured,
+  type ClusterMeasurement,
   type ClusterResult,
-  type ClusterRow,
+  type ClusterWorkload,
   DEFAULT_NODES,
-  type PlannedRow,
-  rowName,
-} from './rows.ts';
+  type PlannedWorkload,
+  workloadName,
+} from './workloads.ts';
 
 /**
  * The maximum number of pipelines that a workload sends during warm-up. The warm-up ends at this limit even if it has
@@ -32,7 +32,7 @@ import {
 const WARM_PIPELINES = 250_000;
 const WARM_STEP_SECONDS = 2;
 
-type WarmOperations = Partial<Record<ClusterName, number>>;
+type WarmOperations = Partial<Record<ContenderName, number>>;
 
 export async function benchCluster(options: ClusterOptions): Promise<void> {
   const { planned, software } = findContenders(options);
@@ -49,8 +49,8 @@ export async function benchCluster(options: ClusterOptions): Promise<void> {
     measurements.push(...results);
     for (const name of heading.servers) warmOperations[name] = (warmOperations[name] ?? 0) + (warmed[name] ?? 0);
   }
-  const aims = judgeRingAims(measurements, options.commit);
-  process.stdout.write(`${ringAimsReport(aims)}${machineText(machine, software)}`);
+  const aims = checkRingTargets(measurements, options.commit);
+  process.stdout.write(`${ringTargetsReport(aims)}${machineText(machine, software)}`);
   const load = { rounds, seconds, connections: planned[0]?.row.connections, keys, valueBytes: VALUE_BYTES };
   const content = { machine, software, ...load, servers: serversIn(planned), warmOperations, aims, measurements };
   writeResult(options.jsonFile, { bench: 'cluster', ...content });
@@ -60,8 +60,8 @@ export async function benchCluster(options: ClusterOptions): Promise<void> {
 /**
  * Removes the stores that cannot run on this machine from the planned workloads, and lists the versions of the rest.
  */
-function findContenders(options: ClusterOptions): { planned: readonly PlannedRow[]; software: string } {
-  const software = new Map<ClusterName, string>();
+function findContenders(options: ClusterOptions): { planned: readonly PlannedWorkload[]; software: string } {
+  const software = new Map<ContenderName, string>();
   for (const name of serversIn(options.rows)) {
     const found = contenders[name].find(options);
     if ('software' in found) software.set(name, found.software);
@@ -71,29 +71,29 @@ function findContenders(options: ClusterOptions): { planned: readonly PlannedRow
     .map(({ row, servers }) => ({ row, servers: servers.filter((name) => software.has(name)) }))
     .filter(({ servers }) => servers.length > 0);
   if (planned.length === 0) throw new Error('none of the servers can run these rows here');
-  const driven = planned.map(({ row }) => row).filter((row) => generatorOf(row, options.generator) !== 'own');
+  const driven = planned.map(({ row }) => row).filter((row) => chooseLoadGenerator(row, options.generator) !== 'own');
   const generator = driven.length === 0 ? [] : [requireRedisBenchmark(options.programs.benchmark, driven)];
   return { planned, software: [...new Set(software.values()), ...generator].join(', ') };
 }
 
-function serversIn(rows: readonly PlannedRow[]): readonly ClusterName[] {
-  return clusterNames.filter((name) => rows.some(({ servers }) => servers.includes(name)));
+function serversIn(rows: readonly PlannedWorkload[]): readonly ContenderName[] {
+  return contenderNames.filter((name) => rows.some(({ servers }) => servers.includes(name)));
 }
 
 async function benchSize(
   options: ClusterOptions,
   nodes: number,
-  planned: readonly PlannedRow[],
+  planned: readonly PlannedWorkload[],
   folder: string,
 ): Promise<{ results: readonly ClusterResult[]; warmed: WarmOperations }> {
-  const entrants = new Map<ClusterName, Entrant>();
+  const entrants = new Map<ContenderName, RunningContender>();
   const warmed: WarmOperations = {};
   for (const name of serversIn(planned)) {
     say(`start and warm-up: ${name}, ${nodes} nodes`);
     mkdirSync(join(folder, name), { recursive: true });
     const cluster = await contenders[name].start(join(folder, name), options, nodes);
     await fillCluster(cluster, options.keys);
-    const entrant = new Entrant(cluster, options);
+    const entrant = new RunningContender(cluster, options);
     entrants.set(name, entrant);
     const rows = planned.filter(({ servers }) => servers.includes(name)).map(({ row }) => row);
     // Scale the warm-up time with the number of nodes. Each node has to JIT-compile its own code, and all nodes share
@@ -110,9 +110,9 @@ async function benchSize(
  * workloads triggers JIT recompilation, which should happen before the measurements.
  */
 async function warmUp(
-  name: ClusterName,
-  entrant: Entrant,
-  rows: readonly ClusterRow[],
+  name: ContenderName,
+  entrant: RunningContender,
+  rows: readonly ClusterWorkload[],
   seconds: number,
 ): Promise<number> {
   const { warmOperations } = contenders[name];
@@ -125,17 +125,20 @@ async function warmUp(
       done += operations;
     }
   }
-  const cold = progress.filter(({ left }) => left > 0).map(({ row }) => rowName(row));
+  const cold = progress.filter(({ left }) => left > 0).map(({ row }) => workloadName(row));
   if (cold.length > 0) process.stdout.write(`Beware: --warm cut the warm-up of ${name} short in ${cold.join(', ')}\n`);
   return done;
 }
 
 async function measure(
   { rounds, seconds }: ClusterOptions,
-  planned: readonly PlannedRow[],
-  entrants: ReadonlyMap<ClusterName, Entrant>,
+  planned: readonly PlannedWorkload[],
+  entrants: ReadonlyMap<ContenderName, RunningContender>,
 ): Promise<readonly ClusterResult[]> {
-  const rows = planned.map((each) => ({ ...each, measured: {} as Partial<Record<ClusterName, ClusterMeasured[]>> }));
+  const rows = planned.map((each) => ({
+    ...each,
+    measured: {} as Partial<Record<ContenderName, ClusterMeasurement[]>>,
+  }));
   const beganMs = performance.now();
   let done = 0;
   for (let round = 0; round < rounds; round += 1) {
@@ -143,14 +146,14 @@ async function measure(
     for (const { row, servers, measured } of inOrder(rows)) {
       const rates: string[] = [];
       for (const name of inOrder(servers)) {
-        const one = await (entrants.get(name) as Entrant).measure(row, seconds);
-        if (one.operations === 0) throw new Error(`${name} gave no right reply in ${rowName(row)}`);
+        const one = await (entrants.get(name) as RunningContender).measure(row, seconds);
+        if (one.operations === 0) throw new Error(`${name} gave no right reply in ${workloadName(row)}`);
         (measured[name] ??= []).push(one);
         rates.push(`${name} ${Math.round(one.opsPerSec)}`);
       }
       done += 1;
       const progress = progressText(done / (rounds * rows.length), performance.now() - beganMs, new Date());
-      say(`round ${round + 1} of ${rounds}: ${rowName(row)}: ${rates.join(', ')} (${progress})`);
+      say(`round ${round + 1} of ${rounds}: ${workloadName(row)}: ${rates.join(', ')} (${progress})`);
     }
   }
   return rows.map(({ row, measured }) => ({ ...row, servers: measured }));

@@ -1,5 +1,5 @@
 /** Finds the leader of each key in a ring, in the same way as a Redis Cluster client. */
-import { positionOf, slotOf } from '@torc/base/position';
+import { ringPositionOf, slotOf } from '@torc/base/position';
 import { Redis } from 'ioredis';
 
 /** Returns, for each of `ports`, the indexes of the keys that its node leads. */
@@ -12,7 +12,7 @@ export async function keysByLeader(ports: readonly number[], keys: readonly stri
   }
   const led = ports.map((): number[] => []);
   for (const [at, key] of keys.entries()) {
-    led[leaders.get(slotOf(positionOf(Buffer.from(key), 0, key.length))) ?? 0]?.push(at);
+    led[leaders.get(slotOf(ringPositionOf(Buffer.from(key), 0, key.length))) ?? 0]?.push(at);
   }
   return led;
 }

@@ -6,7 +6,7 @@
  */
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterCommand, Lane, OpenLane } from './lane.ts';
+import type { ClusterCommand, LoadConnection, ConnectionOpener } from './load-connection.ts';
 
 export const VALUE_BYTES = 100;
 const FILL_TRIES = 10;
@@ -15,9 +15,9 @@ const FILL_TRIES = 10;
 const PIPELINES_PER_NODE = 200;
 
 /** The ways to distribute connections over nodes. The benchmark's help explains each. */
-export const CLIENTS = ['leader', 'one-node', 'cluster', 'any-node', 'single'] as const;
+export const CLIENT_PLACEMENTS = ['leader', 'one-node', 'cluster', 'any-node', 'single'] as const;
 
-export type Clients = (typeof CLIENTS)[number];
+export type ClientPlacement = (typeof CLIENT_PLACEMENTS)[number];
 
 export interface ClusterLoad {
   readonly command: ClusterCommand;
@@ -31,7 +31,7 @@ export interface ClusterLoad {
 export interface LoadTarget {
   /** Connections are distributed over these ports. */
   readonly ports: readonly number[];
-  readonly open: OpenLane;
+  readonly open: ConnectionOpener;
   /**
    * Returns, for each port, the keys that its node leads. If this method is absent, any key may be sent to any port.
    */
@@ -51,8 +51,8 @@ export interface LoadResult {
 }
 
 /** An open connection, and the keys that it asks for. */
-export interface Share {
-  readonly lane: Lane;
+export interface ConnectionWithKeys {
+  readonly lane: LoadConnection;
   readonly keys: readonly number[];
 }
 
@@ -60,11 +60,11 @@ export interface Share {
  * Opens the connections, outside the measured time. Each node gets connections in proportion to the number of keys that
  * are sent to it.
  */
-export async function sharesOf(
+export async function openLoadConnections(
   target: LoadTarget,
-  clients: Clients,
+  clients: ClientPlacement,
   size: { readonly keys: number; readonly connections: number },
-): Promise<readonly Share[]> {
+): Promise<readonly ConnectionWithKeys[]> {
   const { ports, open } = target;
   const all = Array.from({ length: size.keys }, (_, key) => key);
   if (clients === 'single')
@@ -72,7 +72,7 @@ export async function sharesOf(
   const byLeader = clients === 'leader' || clients === 'cluster' ? await target.keysByLeader?.(all) : undefined;
   const led = clients === 'one-node' ? [all] : (byLeader ?? ports.map(() => all));
   const nodeByKey = led.flatMap((keys, node) => keys.map(() => node));
-  const shares = Array.from({ length: size.connections }, async (_, n): Promise<Share> => {
+  const shares = Array.from({ length: size.connections }, async (_, n): Promise<ConnectionWithKeys> => {
     const node = nodeByKey[Math.floor((n * nodeByKey.length) / size.connections)] as number;
     return { lane: await open(ports[node] as number, VALUE_BYTES), keys: led[node] as number[] };
   });
@@ -84,12 +84,12 @@ export async function sharesOf(
  * client is used to measure the forwarding of commands to their leaders. A client that stayed on one node would not
  * measure that, because Torc would move the partition leaders to that node.
  */
-function rotating(lanes: readonly Lane[]): Lane {
+function rotating(lanes: readonly LoadConnection[]): LoadConnection {
   let sent = 0;
   return {
     exchange(command, keys) {
       sent += 1;
-      return (lanes[Math.floor(sent / PIPELINES_PER_NODE) % lanes.length] as Lane).exchange(command, keys);
+      return (lanes[Math.floor(sent / PIPELINES_PER_NODE) % lanes.length] as LoadConnection).exchange(command, keys);
     },
     close() {
       for (const lane of lanes) lane.close();
@@ -98,7 +98,7 @@ function rotating(lanes: readonly Lane[]): Lane {
 }
 
 /** Runs the load, and closes the connections afterwards. */
-export async function runClusterLoad(shares: readonly Share[], load: ClusterLoad): Promise<LoadResult> {
+export async function runClusterLoad(shares: readonly ConnectionWithKeys[], load: ClusterLoad): Promise<LoadResult> {
   const began = performance.now();
   const cpuBefore = process.cpuUsage();
   const until = began + load.seconds * 1000;

@@ -2,23 +2,29 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { chosen, list, whole } from '../arguments.ts';
+import { parseChoices, parseList, parseInteger } from '../arguments.ts';
 import { redisArguments, redisHelp, redisPrograms } from '../redis-programs.ts';
-import { runArguments, runOptions, text, type RunOptions } from '../run-options.ts';
+import { runArguments, runOptions, STRING_OPTION, type RunOptions } from '../run-options.ts';
 import { mainFileOf } from '../ring.ts';
 import type { ContenderOptions } from './contenders/contender.ts';
-import { type ClusterName, clusterNames, contenders } from './contenders/table.ts';
-import { CLIENTS } from './load.ts';
-import { AIM_GROUPS, AIMED_CONNECTIONS, BASELINE_COMMIT, rowsForAims } from './ring-aims.ts';
-import { type ClusterRow, DEFAULT_NODES, type Generator, GENERATORS, type PlannedRow } from './rows.ts';
+import { type ContenderName, contenderNames, contenders } from './contenders/table.ts';
+import { CLIENT_PLACEMENTS } from './load.ts';
+import { TARGET_GROUPS, TARGET_CONNECTION_COUNT, BASELINE_COMMIT, workloadsForTargets } from './ring-targets.ts';
+import {
+  type ClusterWorkload,
+  DEFAULT_NODES,
+  type LoadGeneratorName,
+  LOAD_GENERATORS,
+  type PlannedWorkload,
+} from './workloads.ts';
 
 export interface ClusterOptions extends RunOptions, ContenderOptions {
-  readonly rows: readonly PlannedRow[];
+  readonly rows: readonly PlannedWorkload[];
   /**
    * The load generator to use for all workloads. If undefined, it is chosen per workload, based on how the workload
    * distributes its connections over the nodes.
    */
-  readonly generator: Generator | undefined;
+  readonly generator: LoadGeneratorName | undefined;
   readonly keys: number;
   readonly warmSeconds: number;
 }
@@ -29,13 +35,13 @@ const quick = { rounds: 1, seconds: 1.5, warm: 2 };
 const forAims = { rounds: 5, seconds: 2, warm: 12 };
 
 const rowArguments = {
-  commands: text,
-  pipelines: text,
-  clients: text,
-  nodes: text,
-  connections: text,
-  'per-node': text,
-  servers: text,
+  commands: STRING_OPTION,
+  pipelines: STRING_OPTION,
+  clients: STRING_OPTION,
+  nodes: STRING_OPTION,
+  connections: STRING_OPTION,
+  'per-node': STRING_OPTION,
+  servers: STRING_OPTION,
 } as const;
 
 type RowValues = Readonly<Partial<Record<keyof typeof rowArguments, string>>>;
@@ -47,7 +53,7 @@ keys with values of 100 bytes, in interleaved rounds. Needs Linux. A server that
 line on how to get it.
 
 Rows:
-  --aims LIST       only the rows and servers that these aims need: all, or some of ${AIM_GROUPS.join(', ')}.
+  --aims LIST       only the rows and servers that these aims need: all, or some of ${TARGET_GROUPS.join(', ')}.
                     Changes the defaults to --rounds ${forAims.rounds} --seconds ${forAims.seconds} --warm ${forAims.warm} --commit ${BASELINE_COMMIT}
   --commands LIST   SET, GET or both (both)
   --pipelines LIST  commands sent before waiting for their replies (1,16,100)
@@ -59,7 +65,7 @@ Rows:
                       any-node  evenly to all nodes, whatever the key, from redis-benchmark
                       single    one client, which sends 200 pipelines to each node in turn
   --nodes LIST      ring sizes, such as 3,5,9 (${DEFAULT_NODES}). Only torc, earlier and floor run at other sizes
-  --connections N   connections in all (50; ${AIMED_CONNECTIONS} for cluster and any-node)
+  --connections N   connections in all (50; ${TARGET_CONNECTION_COUNT} for cluster and any-node)
   --per-node N      connections for each node, instead of --connections
   --servers LIST    the servers that take part (all)
 
@@ -83,25 +89,34 @@ ${redisHelp}
   --help            this
 
 Servers:
-${clusterNames.map((name) => `  ${name.padEnd(14)} ${contenders[name].meaning}`).join('\n')}
+${contenderNames.map((name) => `  ${name.padEnd(14)} ${contenders[name].meaning}`).join('\n')}
 `;
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseClusterOptions(args: readonly string[]): ClusterOptions | undefined {
-  const own = { aims: text, load: text, keys: text, warm: text, commit: text, jars: text, torc: text, profile: text };
+  const own = {
+    aims: STRING_OPTION,
+    load: STRING_OPTION,
+    keys: STRING_OPTION,
+    warm: STRING_OPTION,
+    commit: STRING_OPTION,
+    jars: STRING_OPTION,
+    torc: STRING_OPTION,
+    profile: STRING_OPTION,
+  };
   const options = { ...runArguments, ...rowArguments, ...redisArguments, ...own };
   const { values } = parseArgs({ args: [...args], options });
   if (values.help) return undefined;
   const { aims, load } = values;
   const defaults = values.quick ? quick : aims === undefined ? full : forAims;
-  const generator = GENERATORS.find((name) => name === load);
+  const generator = LOAD_GENERATORS.find((name) => name === load);
   if (load !== undefined && generator === undefined) throw new Error(`--load is own or redis-benchmark, not "${load}"`);
   return {
     ...runOptions('cluster', values, defaults),
     rows: aims === undefined ? chosenRows(values) : aimedRows(aims, values),
     generator,
-    keys: whole('--keys', values.keys ?? '100000', 1000, 10_000_000),
-    warmSeconds: whole('--warm', values.warm ?? String(defaults.warm), 0, 3600),
+    keys: parseInteger('--keys', values.keys ?? '100000', 1000, 10_000_000),
+    warmSeconds: parseInteger('--warm', values.warm ?? String(defaults.warm), 0, 3600),
     commit: values.commit ?? (aims === undefined ? FIRST_RELEASE : BASELINE_COMMIT),
     cassandraJars: resolve(values.jars ?? join(root, 'build', 'bench', 'cassandra')),
     programs: redisPrograms(values),
@@ -110,33 +125,33 @@ export function parseClusterOptions(args: readonly string[]): ClusterOptions | u
   };
 }
 
-function aimedRows(aims: string, values: RowValues): readonly PlannedRow[] {
+function aimedRows(aims: string, values: RowValues): readonly PlannedWorkload[] {
   const conflict = Object.keys(rowArguments).find((name) => name in values);
   if (conflict !== undefined) throw new Error(`--aims selects the rows and servers itself: leave out --${conflict}`);
-  return rowsForAims(chosen('--aims', aims === 'all' ? undefined : aims, AIM_GROUPS));
+  return workloadsForTargets(parseChoices('--aims', aims === 'all' ? undefined : aims, TARGET_GROUPS));
 }
 
-function chosenRows(values: RowValues): readonly PlannedRow[] {
-  const commands = chosen('--commands', values.commands, ['SET', 'GET'] as const);
-  const pipelines = list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000));
-  const sizes = list(values.nodes ?? String(DEFAULT_NODES)).map((item) => whole('--nodes', item, 3, 32));
-  const servers: readonly ClusterName[] = chosen('--servers', values.servers, clusterNames);
+function chosenRows(values: RowValues): readonly PlannedWorkload[] {
+  const commands = parseChoices('--commands', values.commands, ['SET', 'GET'] as const);
+  const pipelines = parseList(values.pipelines ?? '1,16,100').map((item) => parseInteger('--pipelines', item, 1, 1000));
+  const sizes = parseList(values.nodes ?? String(DEFAULT_NODES)).map((item) => parseInteger('--nodes', item, 3, 32));
+  const servers: readonly ContenderName[] = parseChoices('--servers', values.servers, contenderNames);
   const rows = [...new Set(sizes)].flatMap((nodes) =>
-    chosen('--clients', values.clients ?? 'leader', CLIENTS).flatMap((clients) => {
+    parseChoices('--clients', values.clients ?? 'leader', CLIENT_PLACEMENTS).flatMap((clients) => {
       const connections = connectionsOf(values, { nodes, clients });
       return commands.flatMap((command) =>
-        pipelines.map((pipeline): ClusterRow => ({ command, pipeline, clients, nodes, connections })),
+        pipelines.map((pipeline): ClusterWorkload => ({ command, pipeline, clients, nodes, connections })),
       );
     }),
   );
   return rows.map((row) => ({ row, servers: servers.filter((name) => contenders[name].takesPartIn(row)) }));
 }
 
-function connectionsOf(values: RowValues, { nodes, clients }: Pick<ClusterRow, 'nodes' | 'clients'>): number {
+function connectionsOf(values: RowValues, { nodes, clients }: Pick<ClusterWorkload, 'nodes' | 'clients'>): number {
   const { connections, 'per-node': perNode } = values;
   if (connections !== undefined && perNode !== undefined) throw new Error('give --connections or --per-node, not both');
   if (clients === 'single') return 1;
-  if (perNode !== undefined) return nodes * whole('--per-node', perNode, 1, 1000);
-  if (connections !== undefined) return whole('--connections', connections, 1, 1000);
-  return clients === 'cluster' || clients === 'any-node' ? AIMED_CONNECTIONS : 50;
+  if (perNode !== undefined) return nodes * parseInteger('--per-node', perNode, 1, 1000);
+  if (connections !== undefined) return parseInteger('--connections', connections, 1, 1000);
+  return clients === 'cluster' || clients === 'any-node' ? TARGET_CONNECTION_COUNT : 50;
 }

@@ -1,13 +1,19 @@
 /** Formats the report of the cluster benchmark. */
-import { ratioSpread, spreadOf, type Spread } from '../spread.ts';
-import { aimTable, rate, ratio, spread, table, type Verdict } from '../text.ts';
-import type { ClusterName } from './contenders/table.ts';
-import type { RingVerdict } from './ring-aims.ts';
-import { type ClusterMeasured, type ClusterResult, type ClusterRow, GENERATORS, rowName } from './rows.ts';
+import { ratioMinMedianMax, minMedianMaxOf, type MinMedianMax } from '../statistics.ts';
+import { targetTable, rateText, ratioText, minMedianMaxText, renderTable, type TargetOutcome } from '../text.ts';
+import type { ContenderName } from './contenders/table.ts';
+import type { RingTargetResult } from './ring-targets.ts';
+import {
+  type ClusterMeasurement,
+  type ClusterResult,
+  type ClusterWorkload,
+  LOAD_GENERATORS,
+  workloadName,
+} from './workloads.ts';
 
-type Peer = Exclude<ClusterName, 'torc'>;
+type Peer = Exclude<ContenderName, 'torc'>;
 
-interface Aim extends Pick<ClusterRow, 'clients' | 'command'> {
+interface Aim extends Pick<ClusterWorkload, 'clients' | 'command'> {
   readonly against: Peer;
   readonly byPipeline: Readonly<Record<number, number>>;
 }
@@ -31,16 +37,16 @@ const AIMS: readonly Aim[] = [
  */
 const FULL = 0.8;
 
-export interface ClusterHeading {
+export interface ClusterReportHeader {
   readonly nodes: number;
   readonly rounds: number;
   readonly seconds: number;
-  readonly servers: readonly ClusterName[];
-  readonly warmOperations: Readonly<Partial<Record<ClusterName, number>>>;
+  readonly servers: readonly ContenderName[];
+  readonly warmOperations: Readonly<Partial<Record<ContenderName, number>>>;
 }
 
 export function clusterReport(
-  { nodes, rounds, seconds, servers, warmOperations }: ClusterHeading,
+  { nodes, rounds, seconds, servers, warmOperations }: ClusterReportHeader,
   results: readonly ClusterResult[],
 ): string {
   const parts = [
@@ -61,35 +67,35 @@ export function clusterReport(
       (micros) => micros.toFixed(0),
     ),
     '\nOperations a second\n\n',
-    spreadTable(servers, results, (one) => one.opsPerSec, rate),
+    spreadTable(servers, results, (one) => one.opsPerSec, rateText),
     '\nMedians: p99 latency of a pipeline in ms; bytes in write calls for one operation (bytes to the disk)\n\n',
     costTable(servers, results),
     errorText(servers, results),
     clientText(servers, results),
-    ratioText(servers, results),
-    `\nOperations of the warm-up: ${servers.map((name) => `${name} ${rate(warmOperations[name] ?? 0)}`).join(', ')}\n`,
+    ratioTables(servers, results),
+    `\nOperations of the warm-up: ${servers.map((name) => `${name} ${rateText(warmOperations[name] ?? 0)}`).join(', ')}\n`,
   ];
   return parts.join('');
 }
 
-export function ringAimsReport(verdicts: readonly RingVerdict[]): string {
+export function ringTargetsReport(verdicts: readonly RingTargetResult[]): string {
   if (verdicts.length === 0) return '';
   const rows = verdicts.map((verdict) => [
     verdict.met ? 'met' : 'MISSED',
     verdict.name,
     `<= ${verdict.atMost}`,
-    spread(verdict.ratio, ratio),
+    minMedianMaxText(verdict.ratio, ratioText),
   ]);
-  return `Aims for clients at any node\n\n${table(['', 'ratio', 'aim', 'median (least - most)'], rows)}\n`;
+  return `Aims for clients at any node\n\n${renderTable(['', 'ratio', 'aim', 'median (least - most)'], rows)}\n`;
 }
 
 /**
  * Describes the load for the report. There is one line for each way in which clients connect to the nodes. It gives the
  * number of connections, and the load generator used for each store.
  */
-function loadText(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
+function loadText(servers: readonly ContenderName[], results: readonly ClusterResult[]): string {
   const lines = results.map(({ clients, connections, servers: measured }) => {
-    const generators = GENERATORS.flatMap((generator) => {
+    const generators = LOAD_GENERATORS.flatMap((generator) => {
       const names = servers.filter((name) => measured[name]?.[0]?.generator === generator);
       return names.length === 0 ? [] : [`${generator} load for ${names.join(', ')}`];
     });
@@ -99,84 +105,93 @@ function loadText(servers: readonly ClusterName[], results: readonly ClusterResu
 }
 
 function spreadTable(
-  servers: readonly ClusterName[],
+  servers: readonly ContenderName[],
   results: readonly ClusterResult[],
-  value: (one: ClusterMeasured) => number,
+  value: (one: ClusterMeasurement) => number,
   show: (value: number) => string,
 ): string {
-  return table(
+  return renderTable(
     ['row', ...servers],
-    results.map((result) => [rowName(result), ...servers.map((name) => spread(of(result, name, value), show))]),
+    results.map((result) => [
+      workloadName(result),
+      ...servers.map((name) => minMedianMaxText(of(result, name, value), show)),
+    ]),
   );
 }
 
-function costTable(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
-  return table(
+function costTable(servers: readonly ContenderName[], results: readonly ClusterResult[]): string {
+  return renderTable(
     ['row', ...servers.flatMap((name) => [`${name} p99`, `${name} bytes`])],
     results.map((result) => {
-      const median = (name: ClusterName, digits: number, value: (one: ClusterMeasured) => number): string =>
+      const median = (name: ContenderName, digits: number, value: (one: ClusterMeasurement) => number): string =>
         of(result, name, value)?.median.toFixed(digits) ?? '-';
       const cells = servers.flatMap((name) => [
         median(name, 2, (one) => one.p99Ms),
         `${median(name, 0, (one) => one.writtenBytes)} (${median(name, 0, (one) => one.diskBytes)})`,
       ]);
-      return [rowName(result), ...cells];
+      return [workloadName(result), ...cells];
     }),
   );
 }
 
-function errorText(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
+function errorText(servers: readonly ContenderName[], results: readonly ClusterResult[]): string {
   const lines = results.flatMap((result) =>
     servers.flatMap((name) => {
       const errors = (result.servers[name] ?? []).reduce((sum, one) => sum + one.errors, 0);
       return errors === 0
         ? []
-        : [`Beware: ${errors} operations of ${name} in ${rowName(result)} were answered wrongly\n`];
+        : [`Beware: ${errors} operations of ${name} in ${workloadName(result)} were answered wrongly\n`];
     }),
   );
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
 /** Reports the load generator's own CPU cost, and the workloads in which it was the bottleneck. */
-function clientText(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
+function clientText(servers: readonly ContenderName[], results: readonly ClusterResult[]): string {
   const rows = results.map((result) => [
-    rowName(result),
+    workloadName(result),
     ...servers.map((name) => {
       if (result.servers[name] === undefined) return '-';
       const micros = of(result, name, (one) => one.clientMicros)?.median ?? 0;
       const share = of(result, name, (one) => (one.clientMicros * one.opsPerSec) / 1e6)?.median ?? 0;
       const cost = of(result, name, (one) => one.clientMicros / one.cpuMicros)?.median ?? 0;
-      return `${micros.toFixed(1)} / ${ratio(cost)} / ${ratio(share)}${share >= FULL || cost >= 1 ? ' !' : ''}`;
+      return `${micros.toFixed(1)} / ${ratioText(cost)} / ${ratioText(share)}${share >= FULL || cost >= 1 ? ' !' : ''}`;
     }),
   ]);
   const heading =
     "The load's processor time: us for one operation / over the servers' time / share of a core\n" +
     'With a ! it cost more than the servers or filled its thread: trust processor time there, not the rate';
-  return `\n${heading}\n\n${table(['row', ...servers], rows)}`;
+  return `\n${heading}\n\n${renderTable(['row', ...servers], rows)}`;
 }
 
-function ratioText(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
+function ratioTables(servers: readonly ContenderName[], results: readonly ClusterResult[]): string {
   const peers = servers.filter((name): name is Peer => name !== 'torc');
   if (peers.length === 0 || peers.length === servers.length) return '';
   const rows = results.map((result) => [
-    rowName(result),
-    ...peers.flatMap((against) => [byRate, byTime].map((worth) => spread(ratioOf(result, against, worth), ratio))),
+    workloadName(result),
+    ...peers.flatMap((against) =>
+      [byRate, byTime].map((worth) => minMedianMaxText(ratioOf(result, against, worth), ratioText)),
+    ),
   ]);
-  const ratios = table(
+  const ratios = renderTable(
     ['row', ...peers.flatMap((against) => [`rate: torc / ${against}`, `cpu: ${against} / torc`])],
     rows,
   );
   const verdicts = verdictsOf(results);
-  const aims = verdicts.length === 0 ? '' : `\nAims, by processor time\n\n${aimTable(verdicts)}`;
+  const aims = verdicts.length === 0 ? '' : `\nAims, by processor time\n\n${targetTable(verdicts)}`;
   return `\nRatios within each round\n\n${ratios}${aims}`;
 }
 
-function of(result: ClusterResult, name: ClusterName, value: (one: ClusterMeasured) => number): Spread | undefined {
+function of(
+  result: ClusterResult,
+  name: ContenderName,
+  value: (one: ClusterMeasurement) => number,
+): MinMedianMax | undefined {
   const measured = result.servers[name];
-  return measured === undefined ? undefined : spreadOf(measured.map(value));
+  return measured === undefined ? undefined : minMedianMaxOf(measured.map(value));
 }
 
-function verdictsOf(results: readonly ClusterResult[]): readonly Verdict[] {
+function verdictsOf(results: readonly ClusterResult[]): readonly TargetOutcome[] {
   return AIMS.flatMap(({ against, clients, command, byPipeline }) =>
     results
       .filter((result) => result.clients === clients && result.command === command)
@@ -184,18 +199,18 @@ function verdictsOf(results: readonly ClusterResult[]): readonly Verdict[] {
         const atLeast = byPipeline[result.pipeline];
         const over = ratioOf(result, against, byTime);
         if (atLeast === undefined || over === undefined) return [];
-        return [{ met: over.median >= atLeast, row: rowName(result), against, atLeast, ratio: over }];
+        return [{ met: over.median >= atLeast, row: workloadName(result), against, atLeast, ratio: over }];
       }),
   );
 }
 
-type Worth = (one: ClusterMeasured) => number;
+type Worth = (one: ClusterMeasurement) => number;
 
 const byRate: Worth = ({ opsPerSec }) => opsPerSec;
 const byTime: Worth = ({ cpuMicros }) => 1 / cpuMicros;
 
-function ratioOf({ servers }: ClusterResult, against: Peer, worth: Worth): Spread | undefined {
+function ratioOf({ servers }: ClusterResult, against: Peer, worth: Worth): MinMedianMax | undefined {
   const { torc, [against]: peer } = servers;
   if (torc === undefined || peer === undefined) return undefined;
-  return ratioSpread(torc.map(worth), peer.map(worth));
+  return ratioMinMedianMax(torc.map(worth), peer.map(worth));
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 /** USER_HZ, which is 100 on Linux. */
 const TICKS_PER_SECOND = 100;
 
-export interface Usage {
+export interface ResourceUsage {
   readonly cpuSeconds: number;
   /**
    * Bytes written to files and sockets by `write` and related calls. Linux does not count `send` or mapped files here.
@@ -14,7 +14,7 @@ export interface Usage {
   readonly diskBytes: number;
 }
 
-export function usageOf(pids: readonly number[]): Usage {
+export function usageOf(pids: readonly number[]): ResourceUsage {
   let [ticks, writtenBytes, diskBytes] = [0, 0, 0];
   for (const pid of pids) {
     const fields = statFields(pid);
@@ -40,7 +40,7 @@ function statFields(pid: number): readonly string[] {
   return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
 }
 
-export function usedBetween(before: Usage, after: Usage): Usage {
+export function usageBetween(before: ResourceUsage, after: ResourceUsage): ResourceUsage {
   return {
     cpuSeconds: after.cpuSeconds - before.cpuSeconds,
     writtenBytes: after.writtenBytes - before.writtenBytes,

@@ -3,10 +3,10 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../cluster/contenders/contender.ts';
 import {
-  alternate,
+  runAlternatingRounds,
   type Measurement,
-  measureOn,
-  type Pair,
+  measureWithCpuTime,
+  type TorcAndRedis,
   startStandalonePair,
   stopPair,
   summaryOf,
@@ -15,7 +15,7 @@ import { runRedisBenchmark } from '../redis-benchmark.ts';
 import { findServer } from '../redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import type { CollectionsBenchOptions } from './options.ts';
-import { type CollectionRow, ROWS } from './rows.ts';
+import { type CollectionWorkload, WORKLOADS } from './workloads.ts';
 
 const CONNECTIONS = 50;
 const WARM_PIPELINE = 32;
@@ -30,7 +30,7 @@ export async function benchCollections(options: CollectionsBenchOptions): Promis
     // Each row gets new servers, so that it does not pay for the compaction of another row's data.
     mkdirSync(join(dataRoot, name));
     const pair = await startStandalonePair(join(dataRoot, name), options.programs);
-    const row = ROWS[name] as CollectionRow;
+    const row = WORKLOADS[name] as CollectionWorkload;
     const load = new RowLoad(row, options);
     await load.warmUp(pair);
     for (const pipeline of options.pipelines.toSorted((a, b) => b - a)) {
@@ -45,16 +45,16 @@ export async function benchCollections(options: CollectionsBenchOptions): Promis
 }
 
 class RowLoad {
-  readonly #row: CollectionRow;
+  readonly #row: CollectionWorkload;
   readonly #options: CollectionsBenchOptions;
   #newKeys = 0;
 
-  constructor(row: CollectionRow, options: CollectionsBenchOptions) {
+  constructor(row: CollectionWorkload, options: CollectionsBenchOptions) {
     this.#row = row;
     this.#options = options;
   }
 
-  async warmUp(pair: Pair): Promise<void> {
+  async warmUp(pair: TorcAndRedis): Promise<void> {
     const { commands, fill, writes } = this.#row;
     const { warmRequests } = this.#options;
     for (const cluster of [pair.torc, pair.redis]) {
@@ -65,12 +65,14 @@ class RowLoad {
   }
 
   /** Both servers get the same number of requests, which a trial on each of them determines. */
-  async compare(pair: Pair, pipeline: number): Promise<Pair<Measurement[]>> {
+  async compare(pair: TorcAndRedis, pipeline: number): Promise<TorcAndRedis<Measurement[]>> {
     const { commands } = this.#row;
     const { rounds, seconds, warmRequests } = this.#options;
-    const trial = await alternate(pair, 1, (cluster) => this.#run(cluster, commands, pipeline, warmRequests / 10));
+    const trial = await runAlternatingRounds(pair, 1, (cluster) =>
+      this.#run(cluster, commands, pipeline, warmRequests / 10),
+    );
     const rate = Math.max(...[...trial.torc, ...trial.redis].map(({ opsPerSec }) => opsPerSec));
-    return alternate(pair, rounds, (cluster) =>
+    return runAlternatingRounds(pair, rounds, (cluster) =>
       this.#run(cluster, commands, pipeline, (rate * seconds) / commands.length),
     );
   }
@@ -79,7 +81,7 @@ class RowLoad {
     const { fill, range } = this.#row;
     const key = fill === undefined ? `key:${(this.#newKeys += 1)}` : 'key';
     const requests = Math.ceil(atLeast / (pipeline * CONNECTIONS)) * pipeline * CONNECTIONS;
-    return measureOn(cluster, async () => {
+    return measureWithCpuTime(cluster, async () => {
       let seconds = 0;
       for (const line of commands) {
         const command = line.replace('KEY', key).split(' ');

@@ -6,11 +6,11 @@
  * random order. A value starts with its index, in 4 bytes. Its remaining bytes compress by about half, as in LevelDB's
  * own benchmark. A value that is read back is verified by checking its length and its index.
  */
-import { randomFrom } from '@torc/base/draws/random';
+import { seededRandom } from '@torc/base/distributions/random';
 import { mix32 } from '@torc/base/hash';
 
 export const keyBytes = 16;
-export const leastValueBytes = 8;
+export const minValueBytes = 8;
 
 const poolBytes = 1024 * 1024;
 const runBytes = 32;
@@ -21,7 +21,7 @@ export class DataSet {
   #poolAt = 0;
 
   constructor(valueBytes: number) {
-    if (valueBytes < leastValueBytes) throw new RangeError(`a value has at least ${leastValueBytes} bytes`);
+    if (valueBytes < minValueBytes) throw new RangeError(`a value has at least ${minValueBytes} bytes`);
     this.valueBytes = valueBytes;
     this.#pool = halfRandom(poolBytes + valueBytes);
   }
@@ -76,7 +76,7 @@ function readWord(bytes: Uint8Array, at: number): number {
 
 function halfRandom(length: number): Uint8Array {
   const bytes = new Uint8Array(length);
-  const random = randomFrom(1);
+  const random = seededRandom(1);
   for (let at = 0; at < length; at += 1) {
     const inRun = at % (2 * runBytes);
     bytes[at] = inRun < runBytes ? random() * 256 : (bytes[at - runBytes] as number);

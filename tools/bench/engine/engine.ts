@@ -8,10 +8,10 @@ import { root } from '../../root.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { describeMachine } from '../machine.ts';
 import type { EngineBenchOptions } from './options.ts';
-import { report } from './report.ts';
-import { measureEngine, type RowResult } from './rounds.ts';
+import { engineReport } from './report.ts';
+import { measureEngine, type WorkloadResult } from './rounds.ts';
 import { storeNames, type StoreName } from './stores/names.ts';
-import { judge, summarise } from './summary.ts';
+import { checkTargets, summarise } from './summary.ts';
 
 export async function benchEngine(options: EngineBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
@@ -19,12 +19,12 @@ export async function benchEngine(options: EngineBenchOptions): Promise<void> {
   const machine = describeMachine(dataRoot);
   const { rounds, seconds, keys, stores } = options;
   const plan = { rounds, seconds, keys, rows: options.rows, stores, dataRoot, say };
-  const measurements: RowResult[] = [];
+  const measurements: WorkloadResult[] = [];
   for (const valueBytes of options.values) measurements.push(...(await measureEngine(plan, valueBytes)));
   const rows = summarise(measurements);
-  const aims = judge(rows);
+  const aims = checkTargets(rows);
   const versions = storeVersions();
-  process.stdout.write(report({ rounds, seconds, keys, stores, versions }, machine, rows, aims));
+  process.stdout.write(engineReport({ rounds, seconds, keys, stores, versions }, machine, rows, aims));
   const content = { bench: 'engine', machine, versions, rounds, seconds, keys, rows, aims, measurements };
   writeResult(options.jsonFile, content);
   say(`numbers: ${options.jsonFile}`);

@@ -1,27 +1,27 @@
 /** Runs in a store's process, and executes the benchmark's requests one at a time. */
 import { mkdirSync, rmSync } from 'node:fs';
-import { randomFrom } from '@torc/base/draws/random';
-import { drawNumbers, runClients, runFill, runGets, runScans } from './load.ts';
+import { seededRandom } from '@torc/base/distributions/random';
+import { sampleKeyIndexes, runClients, runFill, runGets, runScans } from './load.ts';
 import type {
-  Figures,
-  FillMeasured,
+  StoreStatistics,
+  FillMeasurement,
   FillRequest,
-  Measured,
-  Opened,
+  Measurement,
+  OpenMeasurement,
   Operation,
   Requests,
-  RowRequest,
+  WorkloadRequest,
 } from './protocol.ts';
-import { rows, type RowName } from './rows.ts';
-import type { BenchStore, FillWay, OpenOptions } from './store.ts';
+import { workloads, type WorkloadName } from './workloads.ts';
+import type { BenchStore, BatchWriteMethod, OpenOptions } from './store.ts';
 import { openStore, type StoreName } from './stores/names.ts';
-import { deviceWrittenBytes, diskBytes, residentBytes, settled, writtenBytes } from './usage.ts';
+import { deviceWrittenBytes, diskBytes, residentBytes, waitUntilIdle, writtenBytes } from './usage.ts';
 
 type Handlers = {
   readonly [Name in Operation]: (request: Requests[Name]['request']) => Promise<Requests[Name]['result']>;
 };
 
-export class Host {
+export class StoreRequestHandler {
   readonly handlers: Handlers = {
     open: (request) => this.#open(request),
     fill: ({ from, to }) => this.#fill(to - from, (i) => from + i),
@@ -30,22 +30,22 @@ export class Host {
       return Promise.resolve(to - from);
     },
     overwrite: ({ keys, count, seed }) => {
-      const random = randomFrom(seed);
+      const random = seededRandom(seed);
       return this.#fill(count, () => Math.floor(random() * keys));
     },
     warm: (request) => this.#warm(request),
     measure: (request) => this.#measure(request, this.#fastest.get(request.row) ?? 0),
     measureFill: (request) => this.#measureFill(request),
-    settle: () => settled().then(() => this.#figures()),
+    settle: () => waitUntilIdle().then(() => this.#figures()),
     figures: () => Promise.resolve(this.#figures()),
     close: () => this.#close(),
   };
   #store: BenchStore | undefined;
   #options: OpenOptions | undefined;
   /** For each workload, the index of the fastest of the store's alternative APIs (`ways`). */
-  readonly #fastest = new Map<RowName, number>();
+  readonly #fastest = new Map<WorkloadName, number>();
 
-  async #open(request: Requests['open']['request']): Promise<Opened> {
+  async #open(request: Requests['open']['request']): Promise<OpenMeasurement> {
     const began = performance.now();
     const store = await this.#openStore(request.store, request);
     const openMs = performance.now() - began;
@@ -60,20 +60,20 @@ export class Host {
     return this.#store;
   }
 
-  #fill(count: number, numberAt: (i: number) => number): Promise<Measured> {
+  #fill(count: number, numberAt: (i: number) => number): Promise<Measurement> {
     const [way] = this.#opened.fills;
-    return runFill(way as FillWay, this.#openedWith.valueBytes, count, numberAt);
+    return runFill(way as BatchWriteMethod, this.#openedWith.valueBytes, count, numberAt);
   }
 
-  async #warm(request: RowRequest): Promise<readonly Measured[]> {
-    const { work, puts } = rows[request.row];
+  async #warm(request: WorkloadRequest): Promise<readonly Measurement[]> {
+    const { work, puts } = workloads[request.row];
     const store = this.#opened;
     const all = work === 'get' ? store.gets : work === 'scan' ? store.scans : store.puts;
     // Select the store APIs to try. The warm-up times each one to find the fastest. For a mixed read/write workload,
     // only the write API varies. If such a workload has no writes, the choice makes no difference, so try only the
     // first.
     const ways = work === 'mixed' && puts === 0 ? all.slice(0, 1) : all;
-    const tried: Measured[] = [];
+    const tried: Measurement[] = [];
     for (let way = 0; way < ways.length; way += 1) {
       // Run twice: the first run warms up the JIT compiler.
       await this.#measure({ ...request, seconds: request.seconds / 2 }, way);
@@ -83,24 +83,24 @@ export class Host {
     return tried;
   }
 
-  async #measure({ row, keys, seconds, seed }: RowRequest, way: number): Promise<Measured> {
-    const { work, clients, puts, draw } = rows[row];
+  async #measure({ row, keys, seconds, seed }: WorkloadRequest, way: number): Promise<Measurement> {
+    const { work, clients, puts, draw } = workloads[row];
     const store = this.#opened;
     if (work === 'scan') return runScans(at(store.scans, way), seconds, keys);
-    const numbers = drawNumbers({ keys, kind: draw, seed });
+    const numbers = sampleKeyIndexes({ keys, kind: draw, seed });
     const result =
       work === 'get'
         ? await runGets(at(store.gets, way), seconds, numbers)
         : await runClients(store, at(store.puts, way), { clients, puts, seconds, numbers });
     // Wait for the store's background work, which must not run while another store is measured.
-    if (puts > 0) await settled();
+    if (puts > 0) await waitUntilIdle();
     return result;
   }
 
-  async #measureFill(request: FillRequest): Promise<FillMeasured> {
+  async #measureFill(request: FillRequest): Promise<FillMeasurement> {
     if (request.compare) {
       const ways = await this.#withEmpty(request, (store) => Promise.resolve(store.fills.length));
-      const tried: Measured[] = [];
+      const tried: Measurement[] = [];
       for (let way = 0; way < ways; way += 1) {
         tried.push(await this.#fillEmpty({ ...request, keys: Math.ceil(request.keys / 10) }, way));
       }
@@ -109,19 +109,19 @@ export class Host {
     return this.#fillEmpty(request, this.#fastest.get('fill') ?? 0);
   }
 
-  #fillEmpty(request: FillRequest, way: number): Promise<FillMeasured> {
+  #fillEmpty(request: FillRequest, way: number): Promise<FillMeasurement> {
     return this.#withEmpty(request, async (store) => {
       globalThis.gc?.();
       const before = this.#figures();
       const { parts = 1, keys, valueBytes } = request;
       const partCpuMs: number[] = [];
-      const results: Measured[] = [];
+      const results: Measurement[] = [];
       for (let part = 0; part < parts; part += 1) {
         const from = Math.round((keys * part) / parts);
         const to = Math.round((keys * (part + 1)) / parts);
         const cpu = process.cpuUsage();
         results.push(await runFill(at(store.fills, way), valueBytes, to - from, (i) => from + i));
-        await settled();
+        await waitUntilIdle();
         const { user, system } = process.cpuUsage(cpu);
         partCpuMs.push((user + system) / 1000);
       }
@@ -149,7 +149,7 @@ export class Host {
     }
   }
 
-  #figures(): Figures {
+  #figures(): StoreStatistics {
     const own = this.#store?.writtenBytes?.();
     const device = deviceWrittenBytes(this.#openedWith.folder);
     return {
@@ -161,7 +161,7 @@ export class Host {
     };
   }
 
-  async #close(): Promise<Figures> {
+  async #close(): Promise<StoreStatistics> {
     const store = this.#opened;
     this.#store = undefined;
     await store.close();
@@ -185,15 +185,15 @@ function at<Way>(ways: readonly Way[], way: number): Way {
   return found;
 }
 
-function together(results: readonly Measured[]): Measured {
-  const [first] = results as [Measured, ...Measured[]];
+function together(results: readonly Measurement[]): Measurement {
+  const [first] = results as [Measurement, ...Measurement[]];
   if (results.length === 1) return first;
   const operations = results.reduce((sum, result) => sum + result.operations, 0);
   const seconds = results.reduce((sum, result) => sum + result.seconds, 0);
   return { way: first.way, operations, seconds, opsPerSec: operations / seconds };
 }
 
-function fastestOf(tried: readonly Measured[]): number {
+function fastestOf(tried: readonly Measurement[]): number {
   const best = Math.max(...tried.map(({ opsPerSec }) => opsPerSec));
   return tried.findIndex(({ opsPerSec }) => opsPerSec === best);
 }

@@ -1,10 +1,10 @@
 /** The workloads of the engine benchmark, run in the store's process. Each yields to the event loop regularly. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { randomFrom } from '@torc/base/draws/random';
-import { zipfian } from '@torc/base/draws/zipf';
-import type { Measured } from './protocol.ts';
-import type { BenchStore, FillWay, GetWay, PutWay, ScanWay } from './store.ts';
-import { watchStalls, type Stalls } from './stalls.ts';
+import { seededRandom } from '@torc/base/distributions/random';
+import { zipfian } from '@torc/base/distributions/zipf';
+import type { Measurement } from './protocol.ts';
+import type { BenchStore, BatchWriteMethod, GetMethod, PutMethod, ScanMethod } from './store.ts';
+import { watchEventLoopStalls, type EventLoopStalls } from './stalls.ts';
 
 const batchKeys = 1000;
 const batchBytes = 1024 * 1024;
@@ -17,15 +17,15 @@ const chunk = 64;
  */
 const drawn = 2 ** 20;
 
-export interface Draw {
+export interface KeySampling {
   readonly keys: number;
   readonly kind: 'uniform' | 'zipfian';
   readonly seed: number;
 }
 
 /** Generates the random key indexes before timing starts, so that the store is not charged for it. */
-export function drawNumbers({ keys, kind, seed }: Draw): Uint32Array {
-  const random = randomFrom(seed);
+export function sampleKeyIndexes({ keys, kind, seed }: KeySampling): Uint32Array {
+  const random = seededRandom(seed);
   const next = kind === 'zipfian' ? zipfian(keys, seed) : (): number => Math.floor(random() * keys);
   return Uint32Array.from({ length: drawn }, next);
 }
@@ -58,15 +58,15 @@ class Turns {
 
 /** Writes `count` keys in batches, each durable before the next begins. */
 export async function runFill(
-  way: FillWay,
+  way: BatchWriteMethod,
   valueBytes: number,
   count: number,
   numberAt: (i: number) => number,
-): Promise<Measured> {
+): Promise<Measurement> {
   const size = Math.max(1, Math.min(batchKeys, Math.floor(batchBytes / valueBytes)));
   const batch = new Uint32Array(size);
   const turns = new Turns();
-  const stalls = watchStalls();
+  const stalls = watchEventLoopStalls();
   const began = performance.now();
   for (let first = 0; first < count; first += size) {
     const length = Math.min(size, count - first);
@@ -80,13 +80,13 @@ export async function runFill(
 /** Runs durable puts and gets from clients that each wait for a reply before sending the next request. */
 export async function runClients(
   store: BenchStore,
-  way: PutWay,
+  way: PutMethod,
   options: { readonly clients: number; readonly puts: number; readonly seconds: number; readonly numbers: Uint32Array },
-): Promise<Measured> {
+): Promise<Measurement> {
   const { clients, puts, seconds, numbers } = options;
-  const random = randomFrom(numbers[0] as number);
+  const random = seededRandom(numbers[0] as number);
   const turns = new Turns();
-  const stalls = watchStalls();
+  const stalls = watchEventLoopStalls();
   const began = performance.now();
   const end = began + seconds * 1000;
   let done = 0;
@@ -106,7 +106,7 @@ export async function runClients(
   return puts === 0 ? measured('get', done, began) : measured(way.way, done, began, seen);
 }
 
-export async function runGets(way: GetWay, seconds: number, numbers: Uint32Array): Promise<Measured> {
+export async function runGets(way: GetMethod, seconds: number, numbers: Uint32Array): Promise<Measurement> {
   const turns = new Turns();
   const began = performance.now();
   const end = began + seconds * 1000;
@@ -123,7 +123,7 @@ export async function runGets(way: GetWay, seconds: number, numbers: Uint32Array
 }
 
 /** Repeats full scans until the time is up. Each scan must find every key. */
-export async function runScans(way: ScanWay, seconds: number, keys: number): Promise<Measured> {
+export async function runScans(way: ScanMethod, seconds: number, keys: number): Promise<Measurement> {
   const began = performance.now();
   const end = began + seconds * 1000;
   let done = 0;
@@ -136,7 +136,7 @@ export async function runScans(way: ScanWay, seconds: number, keys: number): Pro
   return measured(way.way, done, began);
 }
 
-function measured(way: string, operations: number, began: number, stalls?: Stalls): Measured {
+function measured(way: string, operations: number, began: number, stalls?: EventLoopStalls): Measurement {
   const seconds = (performance.now() - began) / 1000;
   return { way, operations, seconds, opsPerSec: operations / seconds, ...stalls };
 }

@@ -1,17 +1,17 @@
 /** The options of `npm run bench -- engine`, and their help. */
 import { parseArgs } from 'node:util';
-import { chosen, list, whole } from '../arguments.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
-import { leastValueBytes } from './data.ts';
-import { rowNames, rows, type RowName } from './rows.ts';
-import { storeMeaning, storeNames, type StoreName } from './stores/names.ts';
+import { parseChoices, parseList, parseInteger } from '../arguments.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
+import { minValueBytes } from './data.ts';
+import { workloadNames, workloads, type WorkloadName } from './workloads.ts';
+import { storeDescriptions, storeNames, type StoreName } from './stores/names.ts';
 
 /** The options of the engine benchmark. Fill workloads ignore `seconds`, and run until all keys are written. */
 export interface EngineBenchOptions extends RunOptions {
   /** Number of keys with 100-byte values. Larger values get fewer keys. */
   readonly keys: number;
   readonly values: readonly number[];
-  readonly rows: readonly RowName[];
+  readonly rows: readonly WorkloadName[];
   readonly stores: readonly StoreName[];
 }
 
@@ -35,25 +35,33 @@ rounds. Every value that is read is checked.
   --help         this
 
 Rows:
-${rowNames.map((name) => `  ${name.padEnd(9)} ${rows[name].about}`).join('\n')}
+${workloadNames.map((name) => `  ${name.padEnd(9)} ${workloads[name].about}`).join('\n')}
 
 Stores:
-${storeNames.map((name) => `  ${name.padEnd(14)} ${storeMeaning[name]}`).join('\n')}
+${storeNames.map((name) => `  ${name.padEnd(14)} ${storeDescriptions[name]}`).join('\n')}
 `;
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseEngineOptions(args: readonly string[]): EngineBenchOptions | undefined {
   const { values } = parseArgs({
     args: [...args],
-    options: { ...runArguments, keys: text, values: text, rows: text, stores: text },
+    options: {
+      ...runArguments,
+      keys: STRING_OPTION,
+      values: STRING_OPTION,
+      rows: STRING_OPTION,
+      stores: STRING_OPTION,
+    },
   });
   if (values.help) return undefined;
   const base = values.quick ? quick : full;
   return {
     ...runOptions('engine', values, base),
-    keys: whole('--keys', values.keys ?? String(base.keys), 1000, 100_000_000),
-    values: list(values.values ?? base.values).map((item) => whole('--values', item, leastValueBytes, 1024 * 1024)),
-    rows: chosen('--rows', values.rows, rowNames),
-    stores: chosen('--stores', values.stores, storeNames),
+    keys: parseInteger('--keys', values.keys ?? String(base.keys), 1000, 100_000_000),
+    values: parseList(values.values ?? base.values).map((item) =>
+      parseInteger('--values', item, minValueBytes, 1024 * 1024),
+    ),
+    rows: parseChoices('--rows', values.rows, workloadNames),
+    stores: parseChoices('--stores', values.stores, storeNames),
   };
 }

@@ -3,40 +3,40 @@
  * one request at a time and answers each once, with a result or an error.
  */
 import type { OpenOptions } from './store.ts';
-import type { Stalls } from './stalls.ts';
+import type { EventLoopStalls } from './stalls.ts';
 import type { StoreName } from './stores/names.ts';
-import type { RowName } from './rows.ts';
+import type { WorkloadName } from './workloads.ts';
 
 export interface Requests {
   /**
    * Opens the store. If `probe` is given, also reads the key with that index, and measures the time until that first
    * read returns.
    */
-  open: { request: OpenOptions & { readonly store: StoreName; readonly probe?: number }; result: Opened };
+  open: { request: OpenOptions & { readonly store: StoreName; readonly probe?: number }; result: OpenMeasurement };
   /**
    * Writes the keys with indexes from `from` up to `to`, in batches. It does not first search for the store's fastest
    * write API.
    */
-  fill: { request: { readonly from: number; readonly to: number }; result: Measured };
+  fill: { request: { readonly from: number; readonly to: number }; result: Measurement };
   /** Reads and checks every key with an index from `from` up to `to`. */
   verify: { request: { readonly from: number; readonly to: number }; result: number };
   /** Writes `count` random keys with indexes below `keys`, in batches. */
-  overwrite: { request: { readonly keys: number; readonly count: number; readonly seed: number }; result: Measured };
+  overwrite: { request: { readonly keys: number; readonly count: number; readonly seed: number }; result: Measurement };
   /** Briefly tries each of the store's alternative APIs on a workload, and remembers the fastest. */
-  warm: { request: RowRequest; result: readonly Measured[] };
-  measure: { request: RowRequest; result: Measured };
+  warm: { request: WorkloadRequest; result: readonly Measurement[] };
+  measure: { request: WorkloadRequest; result: Measurement };
   /** Fills an empty store, then closes and removes it. */
-  measureFill: { request: FillRequest; result: FillMeasured };
+  measureFill: { request: FillRequest; result: FillMeasurement };
   /** Waits until the process has stopped writing to disk and using the CPU. */
-  settle: { request: Record<string, never>; result: Figures };
-  figures: { request: Record<string, never>; result: Figures };
-  close: { request: Record<string, never>; result: Figures };
+  settle: { request: Record<string, never>; result: StoreStatistics };
+  figures: { request: Record<string, never>; result: StoreStatistics };
+  close: { request: Record<string, never>; result: StoreStatistics };
 }
 
 export type Operation = keyof Requests;
 
-export interface RowRequest {
-  readonly row: RowName;
+export interface WorkloadRequest {
+  readonly row: WorkloadName;
   readonly keys: number;
   readonly seconds: number;
   readonly seed: number;
@@ -56,7 +56,7 @@ export interface FillRequest extends OpenOptions {
   readonly parts?: number;
 }
 
-export interface Opened {
+export interface OpenMeasurement {
   readonly openMs: number;
   /** Time from the start of opening the store until the first get returns. */
   readonly firstGetMs: number;
@@ -66,14 +66,14 @@ export interface Opened {
  * The result of running one workload on one store. The event-loop stall fields are absent if the benchmark's own code
  * blocks the event loop in that workload.
  */
-export interface Measured extends Partial<Stalls> {
+export interface Measurement extends Partial<EventLoopStalls> {
   readonly way: string;
   readonly operations: number;
   readonly seconds: number;
   readonly opsPerSec: number;
 }
 
-export interface FillMeasured extends Measured {
+export interface FillMeasurement extends Measurement {
   /** The growth of the process's memory from the empty store to the filled store. */
   readonly memoryBytes: number;
   /** Bytes written by this process according to the kernel, after background work has finished. */
@@ -86,7 +86,7 @@ export interface FillMeasured extends Measured {
   readonly partCpuMs?: readonly number[];
 }
 
-export interface Figures {
+export interface StoreStatistics {
   readonly rssBytes: number;
   /** Bytes that this process has written to disk since it started, according to the kernel. 0 if unavailable. */
   readonly writtenBytes: number;
@@ -98,13 +98,13 @@ export interface Figures {
   readonly diskBytes: number;
 }
 
-export interface Call {
+export interface RequestMessage {
   readonly id: number;
   readonly operation: Operation;
   readonly request: unknown;
 }
 
-export interface Reply {
+export interface ReplyMessage {
   readonly id: number;
   readonly result?: unknown;
   readonly error?: string;

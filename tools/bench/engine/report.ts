@@ -1,40 +1,40 @@
 /** Formats the report of the engine benchmark. */
 import type { Machine } from '../machine.ts';
-import { aimTable, machineText, rate, ratio, spread, table } from '../text.ts';
-import type { Plan } from './rounds.ts';
+import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
+import type { BenchPlan } from './rounds.ts';
 import type { StoreName } from './stores/names.ts';
-import type { EngineVerdict, RowSummary } from './summary.ts';
+import type { EngineTargetResult, WorkloadSummary } from './summary.ts';
 
-export interface Heading extends Pick<Plan, 'rounds' | 'seconds' | 'keys' | 'stores'> {
+export interface ReportHeader extends Pick<BenchPlan, 'rounds' | 'seconds' | 'keys' | 'stores'> {
   readonly versions: Readonly<Record<StoreName, string>>;
 }
 
-export function report(
-  heading: Heading,
+export function engineReport(
+  heading: ReportHeader,
   machine: Machine,
-  rows: readonly RowSummary[],
-  verdicts: readonly EngineVerdict[],
+  rows: readonly WorkloadSummary[],
+  verdicts: readonly EngineTargetResult[],
 ): string {
   const { stores, rounds, seconds, keys } = heading;
   const others = stores.filter((name) => name !== 'torc' && stores.includes('torc'));
-  const grid = (cell: (row: RowSummary, name: StoreName) => string): string =>
-    table(
+  const grid = (cell: (row: WorkloadSummary, name: StoreName) => string): string =>
+    renderTable(
       ['row', ...stores],
       rows.map((row) => [rowName(row), ...stores.map((name) => cell(row, name))]),
     );
   const parts = [
     `The engine beside other embedded stores: ${keys} keys of 100 B, ${rounds} rounds of ${seconds} s each\n`,
     'Operations a second: median (least - most of the rounds)\n',
-    grid((row, name) => spread(row.opsPerSec[name], rate)),
+    grid((row, name) => minMedianMaxText(row.opsPerSec[name], rateText)),
     '\nHow each did it: the fastest of its ways\n',
     grid((row, name) => row.ways[name] ?? '-'),
   ];
   if (others.length > 0) {
     parts.push(
       '\nRatios, one a round: median (least - most)\n',
-      table(
+      renderTable(
         ['row', ...others.map((name) => `torc / ${name}`)],
-        rows.map((row) => [rowName(row), ...others.map((name) => spread(row.torcOver[name], ratio))]),
+        rows.map((row) => [rowName(row), ...others.map((name) => minMedianMaxText(row.torcOver[name], ratioText))]),
       ),
     );
   }
@@ -45,27 +45,27 @@ export function report(
     );
   }
   if (rows.some(({ cost }) => cost !== undefined)) parts.push(costTable(rows, stores));
-  if (verdicts.length > 0) parts.push('\nAims\n', aimTable(verdicts));
+  if (verdicts.length > 0) parts.push('\nAims\n', targetTable(verdicts));
   const software = [machine.runtime, ...stores.map((name) => `${name} ${heading.versions[name]}`)].join(', ');
   parts.push(`\n${machineText(machine, software)}`);
   return parts.join('');
 }
 
-function costTable(rows: readonly RowSummary[], stores: readonly StoreName[]): string {
+function costTable(rows: readonly WorkloadSummary[], stores: readonly StoreName[]): string {
   const lines = rows.flatMap((row) =>
     stores.flatMap((name) => {
       const cost = row.cost?.[name];
       if (cost === undefined) return [];
       const { writeAmplification, spaceAmplification, memoryBytesPerKey, growth } = cost;
-      const grown = growth === undefined ? '-' : ratio(growth);
+      const grown = growth === undefined ? '-' : ratioText(growth);
       const memory = memoryBytesPerKey.toFixed(0);
-      return [[rowName(row), name, ratio(writeAmplification), ratio(spaceAmplification), memory, grown]];
+      return [[rowName(row), name, ratioText(writeAmplification), ratioText(spaceAmplification), memory, grown]];
     }),
   );
   const heading = ['row', 'store', 'written / byte put', 'disk / byte put', 'memory a key, B', 'later key / first'];
-  return `\nWhat it cost, settled\n${table(heading, lines)}`;
+  return `\nWhat it cost, settled\n${renderTable(heading, lines)}`;
 }
 
-function rowName({ row, valueBytes }: RowSummary): string {
+function rowName({ row, valueBytes }: WorkloadSummary): string {
   return `${row}, ${valueBytes} B`;
 }

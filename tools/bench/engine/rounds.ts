@@ -6,24 +6,31 @@
 import { progressText } from '../../progress.ts';
 import { join } from 'node:path';
 import { keyBytes } from './data.ts';
-import type { FillMeasured, Measured } from './protocol.ts';
-import { keysFor, rowsFor, setNames, type Row, type RowName, type SetName } from './rows.ts';
+import type { FillMeasurement, Measurement } from './protocol.ts';
+import {
+  keyCountFor,
+  workloadsFor,
+  workloadGroups,
+  type Workload,
+  type WorkloadName,
+  type WorkloadGroup,
+} from './workloads.ts';
 import { StoreProcess } from './store-process.ts';
 import type { StoreName } from './stores/names.ts';
 
-export interface RowResult {
-  readonly row: RowName;
+export interface WorkloadResult {
+  readonly row: WorkloadName;
   readonly valueBytes: number;
   readonly keys: number;
   /** One measurement per round for each store, in order. */
-  readonly stores: Readonly<Partial<Record<StoreName, readonly (Measured | FillMeasured)[]>>>;
+  readonly stores: Readonly<Partial<Record<StoreName, readonly (Measurement | FillMeasurement)[]>>>;
 }
 
-export interface Plan {
+export interface BenchPlan {
   readonly rounds: number;
   readonly seconds: number;
   readonly keys: number;
-  readonly rows: readonly RowName[];
+  readonly rows: readonly WorkloadName[];
   readonly stores: readonly StoreName[];
   readonly dataRoot: string;
   readonly say: (line: string) => void;
@@ -35,7 +42,7 @@ interface Running {
   readonly folder: string;
 }
 
-interface Work extends Plan {
+interface Work extends BenchPlan {
   readonly valueBytes: number;
   readonly keysHere: number;
   readonly budgetBytes: number;
@@ -45,27 +52,27 @@ const GROW_PARTS = 10;
 const HEARTBEAT_MS = 30_000;
 const coldFraction = 10;
 const hotMultiple = 4;
-const leastBudgetBytes = 1024 * 1024;
+const minBudgetBytes = 1024 * 1024;
 
-export async function measureEngine(plan: Plan, valueBytes: number): Promise<readonly RowResult[]> {
-  const results: RowResult[] = [];
-  for (const set of setNames) {
-    const rows = rowsFor(valueBytes, plan.rows).filter((row) => row.set === set);
+export async function measureEngine(plan: BenchPlan, valueBytes: number): Promise<readonly WorkloadResult[]> {
+  const results: WorkloadResult[] = [];
+  for (const set of workloadGroups) {
+    const rows = workloadsFor(valueBytes, plan.rows).filter((row) => row.set === set);
     if (rows.length > 0) results.push(...(await measureSet(plan, set, rows, valueBytes)));
   }
   return results;
 }
 
 async function measureSet(
-  plan: Plan,
-  set: SetName,
-  rows: readonly Row[],
+  plan: BenchPlan,
+  set: WorkloadGroup,
+  rows: readonly Workload[],
   valueBytes: number,
-): Promise<readonly RowResult[]> {
-  const keysHere = keysFor(valueBytes, plan.keys);
+): Promise<readonly WorkloadResult[]> {
+  const keysHere = keyCountFor(valueBytes, plan.keys);
   const dataBytes = keysHere * (keyBytes + valueBytes);
   const wanted = set === 'cold' || set === 'grow' ? dataBytes / coldFraction : dataBytes * hotMultiple;
-  const work = { ...plan, valueBytes, keysHere, budgetBytes: Math.max(leastBudgetBytes, Math.round(wanted)) };
+  const work = { ...plan, valueBytes, keysHere, budgetBytes: Math.max(minBudgetBytes, Math.round(wanted)) };
   const running = plan.stores.map((name) => ({
     name,
     process: new StoreProcess(),
@@ -88,8 +95,8 @@ async function measureSet(
 async function prepare(
   work: Work,
   { name, process, folder }: Running,
-  set: SetName,
-  rows: readonly Row[],
+  set: WorkloadGroup,
+  rows: readonly Workload[],
 ): Promise<void> {
   const { say, valueBytes, budgetBytes, keysHere } = work;
   say(`warm-up: ${name}, ${set}, ${valueBytes} B`);
@@ -113,9 +120,9 @@ async function prepare(
 async function measureRounds(
   work: Work,
   running: readonly Running[],
-  rows: readonly Row[],
-): Promise<readonly RowResult[]> {
-  const results = rows.map((row) => ({ row, stores: {} as Partial<Record<StoreName, Measured[]>> }));
+  rows: readonly Workload[],
+): Promise<readonly WorkloadResult[]> {
+  const results = rows.map((row) => ({ row, stores: {} as Partial<Record<StoreName, Measurement[]>> }));
   const beganMs = performance.now();
   let done = 0;
   for (let round = 0; round < work.rounds; round += 1) {
@@ -138,7 +145,7 @@ async function measureRounds(
   return results.map(({ row, stores }) => ({ row: row.name, valueBytes, keys, stores }));
 }
 
-function measureOne(work: Work, one: Running, row: Row, round: number): Promise<Measured> {
+function measureOne(work: Work, one: Running, row: Workload, round: number): Promise<Measurement> {
   const { valueBytes, budgetBytes, keysHere: keys, seconds } = work;
   if (row.work === 'fill' || row.work === 'grow') {
     const { name: store, folder } = one;

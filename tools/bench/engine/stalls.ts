@@ -6,7 +6,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
-export interface Stalls {
+export interface EventLoopStalls {
   readonly stallMs: number;
   /** The longest stall, excluding time spent waiting for a CPU. Absent if the kernel does not report that. */
   readonly ownStallMs?: number;
@@ -18,7 +18,7 @@ export interface Stalls {
 }
 
 /** Starts measuring. The returned function stops, and returns the results. */
-export function watchStalls(): () => Stalls {
+export function watchEventLoopStalls(): () => EventLoopStalls {
   const histogram = monitorEventLoopDelay({ resolution: 1 });
   histogram.enable();
   const account = ThreadAccount.open();

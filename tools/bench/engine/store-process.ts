@@ -6,7 +6,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { root } from '../../root.ts';
-import type { Call, Operation, Reply, Requests } from './protocol.ts';
+import type { RequestMessage, Operation, ReplyMessage, Requests } from './protocol.ts';
 
 const running = new Set<ChildProcess>();
 const stopLimitMs = 10_000;
@@ -32,7 +32,7 @@ export class StoreProcess {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     running.add(this.#child);
-    this.#child.on('message', (reply: Reply) => this.#answered(reply));
+    this.#child.on('message', (reply: ReplyMessage) => this.#answered(reply));
     this.#child.on('error', (error) => this.#ended(error));
     this.#child.on('exit', (code, signal) => this.#ended(new Error(`a store's process ended with ${code ?? signal}`)));
   }
@@ -43,7 +43,7 @@ export class StoreProcess {
 
   call<Name extends Operation>(operation: Name, request: Requests[Name]['request']): Promise<Requests[Name]['result']> {
     const id = this.#nextId++;
-    const call: Call = { id, operation, request };
+    const call: RequestMessage = { id, operation, request };
     return new Promise((resolve, reject) => {
       if (!this.#child.connected) {
         reject(new Error("the store's process is gone"));
@@ -72,7 +72,7 @@ export class StoreProcess {
     clearTimeout(timer);
   }
 
-  #answered({ id, result, error }: Reply): void {
+  #answered({ id, result, error }: ReplyMessage): void {
     const pending = this.#pending.get(id);
     this.#pending.delete(id);
     if (error === undefined) pending?.resolve(result);

@@ -19,7 +19,7 @@ export interface OpenOptions {
 /**
  * One of a store's APIs for writing a single key. A put resolves when the key is durable, and many may be in flight.
  */
-export interface PutWay {
+export interface PutMethod {
   readonly way: string;
   put(number: number): Promise<void>;
 }
@@ -28,13 +28,13 @@ export interface PutWay {
  * One of a store's APIs for reading many keys, sequentially if the store is synchronous. It rejects if a value is
  * missing or wrong.
  */
-export interface GetWay {
+export interface GetMethod {
   readonly way: string;
   run(numbers: Uint32Array, start: number, end: number): void | Promise<void>;
 }
 
 /** One of a store's APIs for writing a batch of keys. It resolves when all of them are durable. */
-export interface FillWay {
+export interface BatchWriteMethod {
   readonly way: string;
   putBatch(numbers: Uint32Array, start: number, end: number): Promise<void>;
 }
@@ -43,17 +43,17 @@ export interface FillWay {
  * One of a store's APIs for scanning from the first key, in the store's order. It reads at most `limit` keys, and
  * returns how many it read.
  */
-export interface ScanWay {
+export interface ScanMethod {
   readonly way: string;
   run(limit: number): number | Promise<number>;
 }
 
 export interface BenchStore {
   readonly name: StoreName;
-  readonly fills: readonly FillWay[];
-  readonly puts: readonly PutWay[];
-  readonly gets: readonly GetWay[];
-  readonly scans: readonly ScanWay[];
+  readonly fills: readonly BatchWriteMethod[];
+  readonly puts: readonly PutMethod[];
+  readonly gets: readonly GetMethod[];
+  readonly scans: readonly ScanMethod[];
   /** Reads and checks one key synchronously. Used by the mixed workloads. */
   get(number: number): void;
   /** Bytes written according to the store's own statistics, if it has any. */

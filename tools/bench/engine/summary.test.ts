@@ -1,16 +1,16 @@
 /** Tests the ratios and verdicts computed from measurements, where an inverted ratio would go unnoticed. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { FillMeasured, Measured } from './protocol.ts';
-import type { RowResult } from './rounds.ts';
-import { keysFor, rowsFor } from './rows.ts';
-import { judge, summarise } from './summary.ts';
+import type { FillMeasurement, Measurement } from './protocol.ts';
+import type { WorkloadResult } from './rounds.ts';
+import { keyCountFor, workloadsFor } from './workloads.ts';
+import { checkTargets, summarise } from './summary.ts';
 
-function at(...rates: readonly number[]): readonly Measured[] {
+function at(...rates: readonly number[]): readonly Measurement[] {
   return rates.map((opsPerSec) => ({ way: 'some', operations: 1, seconds: 1, opsPerSec, stallMs: opsPerSec / 100 }));
 }
 
-function row(stores: RowResult['stores'], valueBytes = 100): RowResult {
+function row(stores: WorkloadResult['stores'], valueBytes = 100): WorkloadResult {
   return { row: 'put-16', valueBytes, keys: 10, stores };
 }
 
@@ -25,7 +25,7 @@ describe('engine summary', () => {
 
   test('a performance target is checked against the median ratio, and only for 100-byte values', () => {
     const stores = { torc: at(300), 'classic-level': at(100), lmdb: at(101) };
-    const verdicts = judge(summarise([row(stores)]));
+    const verdicts = checkTargets(summarise([row(stores)]));
     assert.deepEqual(
       verdicts.map(({ against, met }) => [against, met]),
       [
@@ -33,12 +33,12 @@ describe('engine summary', () => {
         ['lmdb', false],
       ],
     );
-    assert.deepEqual(judge(summarise([row(stores, 1024)])), []);
+    assert.deepEqual(checkTargets(summarise([row(stores, 1024)])), []);
   });
 
   test('write and space amplification are computed per user byte, and memory per key', () => {
     const [measured] = at(1);
-    const fill = { ...measured, memoryBytes: 500, writtenBytes: 2320, diskBytes: 1740 } as FillMeasured;
+    const fill = { ...measured, memoryBytes: 500, writtenBytes: 2320, diskBytes: 1740 } as FillMeasurement;
     const [summary] = summarise([{ row: 'fill', valueBytes: 100, keys: 10, stores: { torc: [fill] } }]);
     assert.deepEqual(summary?.cost, {
       torc: { writeAmplification: 2, spaceAmplification: 1.5, memoryBytesPerKey: 50 },
@@ -48,7 +48,9 @@ describe('engine summary', () => {
   test('growth is the mean CPU cost of the later parts of a fill, relative to the first part', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 0, writtenBytes: 0, diskBytes: 0, partCpuMs: [10, 90, 10, 20] };
-    const [summary] = summarise([{ row: 'grow', valueBytes: 100, keys: 10, stores: { torc: [fill as FillMeasured] } }]);
+    const [summary] = summarise([
+      { row: 'grow', valueBytes: 100, keys: 10, stores: { torc: [fill as FillMeasurement] } },
+    ]);
     assert.equal(summary?.cost?.torc?.growth, 4);
   });
 });
@@ -56,12 +58,12 @@ describe('engine summary', () => {
 describe('workload selection', () => {
   test('larger value sizes run fewer workloads with fewer keys', () => {
     assert.deepEqual(
-      rowsFor(1024, ['fill', 'put-1', 'ycsb-a', 'cold-get']).map(({ name }) => name),
+      workloadsFor(1024, ['fill', 'put-1', 'ycsb-a', 'cold-get']).map(({ name }) => name),
       ['fill', 'ycsb-a'],
     );
-    assert.equal(rowsFor(100, ['fill', 'put-1']).length, 2);
-    assert.equal(keysFor(100, 300_000), 300_000);
-    assert.equal(keysFor(10_240, 300_000), 2930);
-    assert.equal(keysFor(1024 * 1024, 300_000), 1000);
+    assert.equal(workloadsFor(100, ['fill', 'put-1']).length, 2);
+    assert.equal(keyCountFor(100, 300_000), 300_000);
+    assert.equal(keyCountFor(10_240, 300_000), 2930);
+    assert.equal(keyCountFor(1024 * 1024, 300_000), 1000);
   });
 });

@@ -1,20 +1,20 @@
 /** Summarizes the rounds of the engine benchmark: medians and ranges, per-round ratios, targets and costs. */
-import { ratioSpread, spreadOf, type Spread } from '../spread.ts';
-import { engineAims, type EngineAim } from './aims.ts';
+import { ratioMinMedianMax, minMedianMaxOf, type MinMedianMax } from '../statistics.ts';
+import { engineTargets, type EngineTarget } from './targets.ts';
 import { keyBytes } from './data.ts';
-import type { FillMeasured, Measured } from './protocol.ts';
-import type { RowResult } from './rounds.ts';
-import { fullValueBytes, type RowName } from './rows.ts';
+import type { FillMeasurement, Measurement } from './protocol.ts';
+import type { WorkloadResult } from './rounds.ts';
+import { standardValueBytes, type WorkloadName } from './workloads.ts';
 import type { StoreName } from './stores/names.ts';
 
 type ByStore<Value> = Readonly<Partial<Record<StoreName, Value>>>;
 
-export interface RowSummary {
-  readonly row: RowName;
+export interface WorkloadSummary {
+  readonly row: WorkloadName;
   readonly valueBytes: number;
-  readonly opsPerSec: ByStore<Spread>;
+  readonly opsPerSec: ByStore<MinMedianMax>;
   /** Torc's throughput divided by each store's. Absent if either was not measured. */
-  readonly torcOver: ByStore<Spread>;
+  readonly torcOver: ByStore<MinMedianMax>;
   /**
    * For each store, the name of the API that was measured. A store may have several APIs for a workload, and the
    * fastest is used.
@@ -46,21 +46,21 @@ export interface FillCost {
   readonly growth?: number;
 }
 
-export interface EngineVerdict extends EngineAim {
-  readonly ratio: Spread;
+export interface EngineTargetResult extends EngineTarget {
+  readonly ratio: MinMedianMax;
   readonly met: boolean;
 }
 
-export function summarise(results: readonly RowResult[]): readonly RowSummary[] {
+export function summarise(results: readonly WorkloadResult[]): readonly WorkloadSummary[] {
   return results.map((result) => {
     const torc = result.stores.torc;
     const cost = byStore(result, (measured) => fillCost(measured, result));
     return {
       row: result.row,
       valueBytes: result.valueBytes,
-      opsPerSec: byStore(result, (measured) => spreadOf(rates(measured))),
+      opsPerSec: byStore(result, (measured) => minMedianMaxOf(rates(measured))),
       torcOver: byStore(result, (measured, name) =>
-        name === 'torc' || torc === undefined ? undefined : ratioSpread(rates(torc), rates(measured)),
+        name === 'torc' || torc === undefined ? undefined : ratioMinMedianMax(rates(torc), rates(measured)),
       ),
       ways: byStore(result, ([first]) => first?.way),
       stallMs: byStore(result, (measured) => longestStall(measured)),
@@ -70,28 +70,29 @@ export function summarise(results: readonly RowResult[]): readonly RowSummary[] 
 }
 
 /** Checks the targets. They apply only to workloads with the standard value size. */
-export function judge(summaries: readonly RowSummary[]): readonly EngineVerdict[] {
-  return engineAims.flatMap((aim) => {
-    const found = summaries.find(({ row, valueBytes }) => row === aim.row && valueBytes === fullValueBytes);
+export function checkTargets(summaries: readonly WorkloadSummary[]): readonly EngineTargetResult[] {
+  return engineTargets.flatMap((aim) => {
+    const found = summaries.find(({ row, valueBytes }) => row === aim.row && valueBytes === standardValueBytes);
     const ratio = found?.torcOver[aim.against];
     return ratio === undefined ? [] : [{ ...aim, ratio, met: ratio.median >= aim.atLeast }];
   });
 }
 
-function rates(measured: readonly Measured[]): readonly number[] {
+function rates(measured: readonly Measurement[]): readonly number[] {
   return measured.map(({ opsPerSec }) => opsPerSec);
 }
 
-function longestStall(measured: readonly Measured[]): number | undefined {
+function longestStall(measured: readonly Measurement[]): number | undefined {
   const stalls = measured.flatMap(({ stallMs }) => (stallMs === undefined ? [] : [stallMs]));
   return stalls.length === 0 ? undefined : Math.max(...stalls);
 }
 
-function fillCost(measured: readonly (Measured | FillMeasured)[], result: RowResult): FillCost | undefined {
-  const fills = measured.filter((one): one is FillMeasured => 'diskBytes' in one);
+function fillCost(measured: readonly (Measurement | FillMeasurement)[], result: WorkloadResult): FillCost | undefined {
+  const fills = measured.filter((one): one is FillMeasurement => 'diskBytes' in one);
   if (fills.length === 0) return undefined;
   const userBytes = result.keys * (keyBytes + result.valueBytes);
-  const median = (value: (fill: FillMeasured) => number): number => spreadOf(fills.map((fill) => value(fill))).median;
+  const median = (value: (fill: FillMeasurement) => number): number =>
+    minMedianMaxOf(fills.map((fill) => value(fill))).median;
   return {
     writeAmplification: median((fill) => fill.writtenBytes) / userBytes,
     spaceAmplification: median((fill) => fill.diskBytes) / userBytes,
@@ -108,15 +109,15 @@ function fillCost(measured: readonly (Measured | FillMeasured)[], result: RowRes
  * The mean is computed twice: over all stages after the first, and over the second half of the stages. The higher mean
  * is used, so that the factor does not drop just because a compaction happens in an earlier stage.
  */
-function growthOf({ partCpuMs = [] }: FillMeasured): number {
+function growthOf({ partCpuMs = [] }: FillMeasurement): number {
   const meanFrom = (first: number): number =>
     partCpuMs.slice(first).reduce((sum, ms) => sum + ms, 0) / (partCpuMs.length - first);
   return Math.max(meanFrom(1), meanFrom(Math.floor(partCpuMs.length / 2))) / (partCpuMs[0] ?? 0);
 }
 
 function byStore<Value>(
-  result: RowResult,
-  value: (measured: readonly (Measured | FillMeasured)[], name: StoreName) => Value | undefined,
+  result: WorkloadResult,
+  value: (measured: readonly (Measurement | FillMeasurement)[], name: StoreName) => Value | undefined,
 ): Partial<Record<StoreName, Value>> {
   const entries = (Object.keys(result.stores) as StoreName[]).map(
     (name) => [name, value(result.stores[name] ?? [], name)] as const,

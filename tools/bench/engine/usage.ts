@@ -39,7 +39,7 @@ export function residentBytes(pid: number): { readonly now: number; readonly pea
  * Resolves once the process has been idle for a while, or after five minutes: a large compaction is slow on a busy
  * machine.
  */
-export async function settled(): Promise<void> {
+export async function waitUntilIdle(): Promise<void> {
   let quiet = 0;
   let last = { written: writtenBytes(), cpu: process.cpuUsage() };
   for (let step = 0; step < MAX_STEPS && quiet < 3; step += 1) {

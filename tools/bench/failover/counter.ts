@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
-export class Counter {
+export class IncrementingClient {
   readonly key: string;
   acknowledged = 0;
   /** Number of increments with an unknown outcome. */

@@ -5,12 +5,12 @@
 import { Progress } from '../../progress.ts';
 import { keysByLeader } from '../cluster/leaders.ts';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { startServer, type Program, type ServerProcess } from '../server-process.ts';
-import { spreadOf } from '../spread.ts';
+import { minMedianMaxOf } from '../statistics.ts';
 import { machineText } from '../text.ts';
-import { Counter } from './counter.ts';
+import { IncrementingClient } from './counter.ts';
 import type { FailoverBenchOptions } from './options.ts';
 
 /**
@@ -24,11 +24,11 @@ const AIM_MS = 200;
 export async function benchFailover(options: FailoverBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const programs = await ringPrograms(dataRoot, mainFileOf());
+  const programs = await ringNodeCommands(dataRoot, mainFileOf());
   const nodes = await Promise.all(programs.map((program) => startServer(program)));
   const ports = nodes.map(({ port }) => port);
   const keys = Array.from({ length: options.clients }, (_, n) => `counter-${n}`);
-  const counters = keys.map((key) => new Counter(key));
+  const counters = keys.map((key) => new IncrementingClient(key));
   const progress = new Progress('failover', options.kills);
   const pausesMs: number[] = [];
   for (let kill = 0; kill < options.kills; kill += 1) {
@@ -46,8 +46,9 @@ export async function benchFailover(options: FailoverBenchOptions): Promise<void
       wrong.push(`${key} is ${value}: ${acknowledged} were acknowledged, ${unknown} are unknown`);
   }
   await Promise.all(nodes.map((node) => node.stop()));
-  const sum = (pick: (counter: Counter) => number): number => counters.reduce((all, one) => all + pick(one), 0);
-  const { median, min, max } = spreadOf(pausesMs);
+  const sum = (pick: (counter: IncrementingClient) => number): number =>
+    counters.reduce((all, one) => all + pick(one), 0);
+  const { median, min, max } = minMedianMaxOf(pausesMs);
   const counted = {
     acknowledged: sum(({ acknowledged }) => acknowledged),
     unknown: sum(({ unknown }) => unknown),
@@ -71,7 +72,11 @@ export async function benchFailover(options: FailoverBenchOptions): Promise<void
  * Kills a node while the clients are running. Returns the longest time in ms that any client waited for a reply during
  * the failover.
  */
-async function pauseOf(node: ServerProcess, others: readonly number[], counters: readonly Counter[]): Promise<number> {
+async function pauseOf(
+  node: ServerProcess,
+  others: readonly number[],
+  counters: readonly IncrementingClient[],
+): Promise<number> {
   const counting = counters.map((counter, n) => counter.count(others[n % others.length] as number));
   await calm();
   for (const counter of counters) counter.longestMs = 0;

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { whole } from '../arguments.ts';
+import { parseInteger } from '../arguments.ts';
 
 export interface FailoverBenchOptions {
   readonly kills: number;
@@ -33,8 +33,8 @@ export function parseFailoverOptions(args: readonly string[]): FailoverBenchOpti
   });
   if (values.help) return undefined;
   return {
-    kills: whole('--kills', values.kills ?? '50', 1, 10_000),
-    clients: whole('--clients', values.clients ?? '12', 1, 1000),
+    kills: parseInteger('--kills', values.kills ?? '50', 1, 10_000),
+    clients: parseInteger('--clients', values.clients ?? '12', 1, 1000),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'failover.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

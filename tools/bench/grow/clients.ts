@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nameOf } from '../cluster/lane.ts';
+import { keyNameOf } from '../cluster/load-connection.ts';
 import { keysByLeader } from '../cluster/leaders.ts';
 
 const FILL = { pipelineBytes: 256 * 1024, keysAtOnce: 200_000, tries: 10 };
 const CONNECTIONS = 30;
 
-export interface Waits {
+export interface ClientLatencies {
   readonly requests: number;
   readonly failed: number;
   readonly perSecond: number;
@@ -30,7 +30,7 @@ class Client {
 
   /** Returns whether all keys were written. */
   async set(keys: readonly number[]): Promise<boolean> {
-    const headOf = (key: number): string => `*3\r\n$3\r\nSET\r\n$16\r\n${nameOf(key)}\r\n$${this.#valueBytes}\r\n`;
+    const headOf = (key: number): string => `*3\r\n$3\r\nSET\r\n$16\r\n${keyNameOf(key)}\r\n$${this.#valueBytes}\r\n`;
     const stepBytes = headOf(0).length + this.#valueBytes + 2;
     const request = randomFillSync(Buffer.allocUnsafe(keys.length * stepBytes));
     for (const [at, key] of keys.entries()) {
@@ -46,7 +46,7 @@ class Client {
     const head = `$${this.#valueBytes}\r\n`;
     const isWhole = (text: string): boolean =>
       text.startsWith(head) ? text.length >= head.length + this.#valueBytes + 2 : text.endsWith('\r\n');
-    return (await this.#ask(`GET ${nameOf(key)}\r\n`, isWhole)).startsWith(head);
+    return (await this.#ask(`GET ${keyNameOf(key)}\r\n`, isWhole)).startsWith(head);
   }
 
   close(): void {
@@ -67,7 +67,7 @@ export async function fillRing(ports: readonly number[], keys: number, valueByte
   const clients = ports.map((port) => new Client(port, valueBytes));
   const pipeline = Math.ceil(FILL.pipelineBytes / (valueBytes + 100));
   for (let first = 0; first < keys; first += FILL.keysAtOnce) {
-    const names = Array.from({ length: Math.min(FILL.keysAtOnce, keys - first) }, (_, n) => nameOf(first + n));
+    const names = Array.from({ length: Math.min(FILL.keysAtOnce, keys - first) }, (_, n) => keyNameOf(first + n));
     const fillAt = async (places: readonly number[], node: number): Promise<void> => {
       for (let from = 0; from < places.length; from += pipeline) {
         const batch = places.slice(from, from + pipeline).map((place) => first + place);
@@ -90,7 +90,7 @@ export async function runClients(
   ports: readonly number[],
   { keys, rate, valueBytes }: Readonly<Record<'keys' | 'rate' | 'valueBytes', number>>,
   isOver: Promise<unknown>,
-): Promise<Waits> {
+): Promise<ClientLatencies> {
   const micros = createHistogram();
   const run = { isOver: false, failed: 0, longestWriteMs: 0 };
   const [beganMs, everyMs] = [performance.now(), (1000 * CONNECTIONS) / rate];

@@ -6,11 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { tableName, tableNumbers } from '@torc/storage/sstable/names';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, NODE_NAMES, profileFlags, ringPrograms } from '../ring.ts';
+import { mainFileOf, NODE_NAMES, profileFlags, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePorts, type Program, type ServerProcess, startServer } from '../server-process.ts';
-import { machineText, ratio, table } from '../text.ts';
-import { fillRing, runClients, type Waits } from './clients.ts';
+import { machineText, ratioText, renderTable } from '../text.ts';
+import { fillRing, runClients, type ClientLatencies } from './clients.ts';
 import type { GrowOptions } from './options.ts';
 
 /** Approximate bytes that one key takes in an SSTable, not counting its value. */
@@ -40,8 +40,8 @@ interface Row {
    * includes the `sync` after it.
    */
   readonly cp: { readonly cached: number; readonly synced: number };
-  readonly before: Waits | undefined;
-  readonly meanwhile: Waits | undefined;
+  readonly before: ClientLatencies | undefined;
+  readonly meanwhile: ClientLatencies | undefined;
 }
 
 /** A node that is about to receive its data from the other nodes. */
@@ -60,7 +60,7 @@ export async function benchGrow(options: GrowOptions): Promise<void> {
   const folder = join(dataRoot, 'ring');
   const filledName = `filled-${keys}-${options.valueBytes}-${options.partitions}`;
   const filled = join(options.keeps ? options.dataFolder : dataRoot, filledName);
-  const usual = await ringPrograms(folder, mainFileOf(), profileFlags(options.profileFolder));
+  const usual = await ringNodeCommands(folder, mainFileOf(), profileFlags(options.profileFolder));
   const programs = usual.map((one) => ({
     ...one,
     args: [...one.args, '--partitions', String(options.partitions)],
@@ -100,7 +100,7 @@ async function measure(
 ): Promise<Omit<Row, 'name' | 'cp'>> {
   const servers = await start(ring);
   const filling = await (fill === 'add' ? standBy(ring, servers) : loseDisk(ring, servers));
-  const clients = (isOver: Promise<unknown>): Promise<Waits> =>
+  const clients = (isOver: Promise<unknown>): Promise<ClientLatencies> =>
     runClients(filling.ports, { ...ring.options, keys: ring.keys }, isOver);
   await clients(sleep(WARM_MS));
   const before = load === 'loaded' ? await clients(sleep(CALM_MS)) : undefined;
@@ -194,7 +194,7 @@ function report(rows: readonly Row[]): string[] {
   const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(0);
   const speeds = rows.map(({ bytes, cp, name, tookMs }) => {
     const rate = (1000 * bytes) / tookMs;
-    const beside = [cp.synced, cp.cached].flatMap((other) => [megabytes(other), ratio(rate / other)]);
+    const beside = [cp.synced, cp.cached].flatMap((other) => [megabytes(other), ratioText(rate / other)]);
     return [name, gigabytes(bytes), (tookMs / 1000).toFixed(1), megabytes(rate), ...beside];
   });
   const waits = rows.flatMap(({ before, meanwhile, name }) =>
@@ -205,7 +205,7 @@ function report(rows: readonly Row[]): string[] {
     }),
   );
   return [
-    table(['', 'GB', 'seconds', 'MB/s', 'cp and sync, MB/s', 'ratio', 'cp alone, MB/s', 'ratio'], speeds),
-    table(['clients', 'requests/s', 'p50, ms', 'p99, ms', 'longest SET, ms', 'failed'], waits),
+    renderTable(['', 'GB', 'seconds', 'MB/s', 'cp and sync, MB/s', 'ratio', 'cp alone, MB/s', 'ratio'], speeds),
+    renderTable(['clients', 'requests/s', 'p50, ms', 'p99, ms', 'longest SET, ms', 'failed'], waits),
   ];
 }

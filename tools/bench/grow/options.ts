@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { chosen, number, whole } from '../arguments.ts';
-import { text } from '../run-options.ts';
+import { parseChoices, parseNumber, parseInteger } from '../arguments.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
 const FILLS = ['add', 'lost-disk'] as const;
 const LOADS = ['idle', 'loaded'] as const;
@@ -42,20 +42,27 @@ torc verify compares all replicas. The disk needs three times the size of the da
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseGrowOptions(args: readonly string[]): GrowOptions | undefined {
-  const sizes = { gigabytes: text, 'value-bytes': text, rate: text, partitions: text, fill: text, load: text };
+  const sizes = {
+    gigabytes: STRING_OPTION,
+    'value-bytes': STRING_OPTION,
+    rate: STRING_OPTION,
+    partitions: STRING_OPTION,
+    fill: STRING_OPTION,
+    load: STRING_OPTION,
+  };
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
     args: [...args],
-    options: { ...sizes, profile: text, json: text, dir: text, keep: flag, help: flag },
+    options: { ...sizes, profile: STRING_OPTION, json: STRING_OPTION, dir: STRING_OPTION, keep: flag, help: flag },
   });
   if (values.help) return undefined;
   return {
-    gigabytes: number('--gigabytes', values.gigabytes ?? '10', 0.01, 1000),
-    valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 16, 100_000),
-    rate: whole('--rate', values.rate ?? '5000', 100, 1_000_000),
-    partitions: whole('--partitions', values.partitions ?? '256', 4, 256),
-    fills: chosen('--fill', values.fill ?? 'add', FILLS),
-    loads: chosen('--load', values.load, LOADS),
+    gigabytes: parseNumber('--gigabytes', values.gigabytes ?? '10', 0.01, 1000),
+    valueBytes: parseInteger('--value-bytes', values['value-bytes'] ?? '1000', 16, 100_000),
+    rate: parseInteger('--rate', values.rate ?? '5000', 100, 1_000_000),
+    partitions: parseInteger('--partitions', values.partitions ?? '256', 4, 256),
+    fills: parseChoices('--fill', values.fill ?? 'add', FILLS),
+    loads: parseChoices('--load', values.load, LOADS),
     keeps: values.keep,
     profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'grow.json')),

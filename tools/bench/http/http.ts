@@ -2,16 +2,16 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../cluster/contenders/contender.ts';
-import { fillCluster, runClusterLoad, sharesOf } from '../cluster/load.ts';
-import { respLanes } from '../cluster/resp-lane.ts';
-import { type Measurement, measureOn } from '../pair.ts';
+import { fillCluster, runClusterLoad, openLoadConnections } from '../cluster/load.ts';
+import { respConnectionOpener } from '../cluster/resp-connection.ts';
+import { type Measurement, measureWithCpuTime } from '../pair.ts';
 import { startTorc } from '../resp/contenders.ts';
 import { mainFileOf } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePort } from '../server-process.ts';
-import { ratioSpread, spreadOf } from '../spread.ts';
-import { rate, ratio, spread, table } from '../text.ts';
-import { httpLanes } from './http-lane.ts';
+import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
+import { rateText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
+import { httpConnectionOpener } from './http-connection.ts';
 import type { HttpBenchOptions } from './options.ts';
 
 const SIZE = { keys: 100_000, connections: 50 };
@@ -32,13 +32,14 @@ async function compareGets(newFolder: () => string, options: HttpBenchOptions): 
   // RESP is measured on a node of its own, whose code has not been compiled for both protocols.
   const plain = await startTorc(mainFileOf(), newFolder());
   const web = await startTorc(mainFileOf(), newFolder(), ['--http-port', String(httpPort)]);
-  for (const { port } of [plain, web]) await fillCluster({ ports: [port], open: respLanes(false) }, SIZE.keys);
+  for (const { port } of [plain, web])
+    await fillCluster({ ports: [port], open: respConnectionOpener(false) }, SIZE.keys);
   // A password is hashed and compared even if the user needs none.
   const password = `authorization: Bearer ${'0'.repeat(64)}`;
   const targets: Readonly<Record<string, Cluster>> = {
-    RESP: { servers: [plain], ports: [plain.port], open: respLanes(false) },
-    HTTP: { servers: [web], ports: [httpPort], open: httpLanes([]) },
-    'HTTP with a password': { servers: [web], ports: [httpPort], open: httpLanes([password]) },
+    RESP: { servers: [plain], ports: [plain.port], open: respConnectionOpener(false) },
+    HTTP: { servers: [web], ports: [httpPort], open: httpConnectionOpener([]) },
+    'HTTP with a password': { servers: [web], ports: [httpPort], open: httpConnectionOpener([password]) },
   };
   for (const target of Object.values(targets)) await measureGets(target, options.warmSeconds);
   const measured = await alternate(targets, options.rounds, (target) => measureGets(target, options.seconds));
@@ -46,17 +47,17 @@ async function compareGets(newFolder: () => string, options: HttpBenchOptions): 
   const cpuOf = (name: string): number[] => (measured[name] ?? []).map(({ cpuUs }) => cpuUs);
   const rows = Object.entries(measured).map(([name, rounds]) => [
     name,
-    rate(spreadOf(rounds.map(({ opsPerSec }) => opsPerSec)).median),
-    spread(spreadOf(cpuOf(name)), (us) => us.toFixed(1)),
-    spread(ratioSpread(cpuOf(name), cpuOf('RESP')), ratio),
+    rateText(minMedianMaxOf(rounds.map(({ opsPerSec }) => opsPerSec)).median),
+    minMedianMaxText(minMedianMaxOf(cpuOf(name)), (us) => us.toFixed(1)),
+    minMedianMaxText(ratioMinMedianMax(cpuOf(name), cpuOf('RESP')), ratioText),
   ]);
-  console.log(table(['GET', 'per second', 'CPU time in µs', `/ RESP (aim: at most ${AIM})`], rows));
+  console.log(renderTable(['GET', 'per second', 'CPU time in µs', `/ RESP (aim: at most ${AIM})`], rows));
   return measured;
 }
 
 async function measureGets(target: Cluster, seconds: number): Promise<Measurement> {
-  const shares = await sharesOf(target, 'one-node', SIZE);
-  return measureOn(target, async () => {
+  const shares = await openLoadConnections(target, 'one-node', SIZE);
+  return measureWithCpuTime(target, async () => {
     const result = await runClusterLoad(shares, { command: 'GET', pipeline: 1, seconds });
     if (result.errors > 0) throw new Error(`${result.errors} GETs failed or returned a wrong value`);
     return result;
@@ -76,8 +77,11 @@ async function compareStarts(newFolder: () => string, { rounds, baseline }: Http
     await server.stop();
     return tookMs;
   });
-  const rows = Object.entries(measured).map(([name, times]) => [name, spread(spreadOf(times), (ms) => ms.toFixed(0))]);
-  console.log(table(['start', 'ms until ready'], rows));
+  const rows = Object.entries(measured).map(([name, times]) => [
+    name,
+    minMedianMaxText(minMedianMaxOf(times), (ms) => ms.toFixed(0)),
+  ]);
+  console.log(renderTable(['start', 'ms until ready'], rows));
   return measured;
 }
 

@@ -1,7 +1,7 @@
 /** The options of `npm run bench -- http`, and their help. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface HttpBenchOptions extends RunOptions {
   readonly warmSeconds: number;
@@ -29,7 +29,7 @@ and without --http-port.
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseHttpOptions(args: readonly string[]): HttpBenchOptions | undefined {
-  const { values } = parseArgs({ args: [...args], options: { ...runArguments, baseline: text } });
+  const { values } = parseArgs({ args: [...args], options: { ...runArguments, baseline: STRING_OPTION } });
   if (values.help) return undefined;
   const base = values.quick ? quick : full;
   const baseline = values.baseline === undefined ? undefined : resolve(values.baseline);

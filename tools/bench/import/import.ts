@@ -10,10 +10,10 @@ import type { Cluster } from '../cluster/contenders/contender.ts';
 import { startWithTwoReplicas } from '../cluster/contenders/redis.ts';
 import { startRing } from '../cluster/contenders/torc.ts';
 import { findServer } from '../redis-programs.ts';
-import { mainFileOf, profileFlags, ringPrograms } from '../ring.ts';
+import { mainFileOf, profileFlags, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { ratioSpread } from '../spread.ts';
-import { mebibytes, ratio, spread } from '../text.ts';
+import { ratioMinMedianMax } from '../statistics.ts';
+import { mebibytesText, ratioText, minMedianMaxText } from '../text.ts';
 import type { ImportBenchOptions } from './options.ts';
 
 const KEY_BYTES = 16;
@@ -60,10 +60,10 @@ export async function benchImport(options: ImportBenchOptions): Promise<void> {
     rounds.push({ redis, torc });
   }
   const rates = (name: 'torc' | 'redis'): number[] => rounds.map((round) => megabytes / round[name].seconds);
-  const speed = ratioSpread(rates('torc'), rates('redis'));
+  const speed = ratioMinMedianMax(rates('torc'), rates('redis'));
   const peakBytes = Math.max(...rounds.map(({ torc }) => torc.importerPeakBytes));
-  console.log(`speed: ${spread(speed, ratio)} of Redis; the aim is 1`);
-  console.log(`importer's peak memory: ${mebibytes(peakBytes)}; the aim is ${mebibytes(MEMORY_AIM_BYTES)}`);
+  console.log(`speed: ${minMedianMaxText(speed, ratioText)} of Redis; the aim is 1`);
+  console.log(`importer's peak memory: ${mebibytesText(peakBytes)}; the aim is ${mebibytesText(MEMORY_AIM_BYTES)}`);
   writeResult(options.jsonFile, { bench: 'import', redis: server.software, megabytes, valueBytes, keyCount, rounds });
 }
 
@@ -111,7 +111,7 @@ async function loadRedis(
 
 async function loadRing(folder: string, input: Input, { profileFolder }: ImportBenchOptions): Promise<TorcLoad> {
   const flags = profileFlags(profileFolder);
-  const cluster = await startRing(await ringPrograms(folder, mainFileOf(), flags));
+  const cluster = await startRing(await ringNodeCommands(folder, mainFileOf(), flags));
   const port = cluster.ports[0] as number;
   const runtime = ['--conditions=torc-src', REPORT_USAGE, ...flags.filter((flag) => flag.startsWith('--cpu-prof'))];
   const args = [...runtime, mainFileOf(), 'import', input.rdbFile, '--host', '127.0.0.1', '--port', String(port)];

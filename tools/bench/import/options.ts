@@ -1,8 +1,8 @@
 /** The options of `npm run bench -- import`, and their help. */
 import { parseArgs } from 'node:util';
-import { whole } from '../arguments.ts';
+import { parseInteger } from '../arguments.ts';
 import { redisArguments, redisHelp, type RedisPrograms, redisPrograms } from '../redis-programs.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface ImportBenchOptions extends RunOptions {
   readonly megabytes: number;
@@ -34,15 +34,15 @@ ${redisHelp}
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseImportOptions(args: readonly string[]): ImportBenchOptions | undefined {
   const { rounds, json, dir, quick: quickFlag, help } = runArguments;
-  const own = { megabytes: text, 'value-bytes': text, profile: text };
+  const own = { megabytes: STRING_OPTION, 'value-bytes': STRING_OPTION, profile: STRING_OPTION };
   const options = { rounds, json, dir, quick: quickFlag, help, ...redisArguments, ...own };
   const { values } = parseArgs({ args: [...args], options });
   if (values.help) return undefined;
   const base = values.quick ? quick : full;
   return {
     ...runOptions('import', values, base),
-    megabytes: whole('--megabytes', values.megabytes ?? String(base.megabytes), 1, 100_000),
-    valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 1, 1_000_000),
+    megabytes: parseInteger('--megabytes', values.megabytes ?? String(base.megabytes), 1, 100_000),
+    valueBytes: parseInteger('--value-bytes', values['value-bytes'] ?? '1000', 1, 1_000_000),
     profileFolder: values.profile,
     programs: redisPrograms(values),
   };

@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { number, whole } from '../arguments.ts';
-import { leastValueBytes } from '../engine/data.ts';
+import { parseNumber, parseInteger } from '../arguments.ts';
+import { minValueBytes } from '../engine/data.ts';
 
 export interface OpenBenchOptions {
   readonly keys: number;
@@ -56,13 +56,13 @@ export function parseOpenOptions(args: readonly string[]): OpenBenchOptions | un
   });
   if (values.help) return undefined;
   const base = values.quick ? quick : full;
-  const keys = whole('--keys', values.keys ?? String(base.keys), 1000, 1_000_000_000);
+  const keys = parseInteger('--keys', values.keys ?? String(base.keys), 1000, 1_000_000_000);
   return {
     keys,
-    valueBytes: whole('--value', values.value ?? '100', leastValueBytes, 1024 * 1024),
-    budgetBytes: whole('--budget', values.budget ?? String(base.budgetMiB), 1, 1024 * 1024) * 1024 * 1024,
-    seconds: number('--seconds', values.seconds ?? String(base.seconds), 0.1, 3600),
-    overwrites: whole('--overwrites', values.overwrites ?? String(keys), 1, 1_000_000_000),
+    valueBytes: parseInteger('--value', values.value ?? '100', minValueBytes, 1024 * 1024),
+    budgetBytes: parseInteger('--budget', values.budget ?? String(base.budgetMiB), 1, 1024 * 1024) * 1024 * 1024,
+    seconds: parseNumber('--seconds', values.seconds ?? String(base.seconds), 0.1, 3600),
+    overwrites: parseInteger('--overwrites', values.overwrites ?? String(keys), 1, 1_000_000_000),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'open.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

@@ -9,26 +9,26 @@
  */
 import { mkdirSync } from 'node:fs';
 import { keyBytes } from '../engine/data.ts';
-import type { Measured, Opened } from '../engine/protocol.ts';
+import type { Measurement, OpenMeasurement } from '../engine/protocol.ts';
 import { StoreProcess } from '../engine/store-process.ts';
 import type { OpenBenchOptions } from './options.ts';
-import { watch, type Watched } from './watch.ts';
+import { watchResourceUse, type ResourcePeaks } from './watch.ts';
 
-export interface Phase {
+export interface PhaseResult {
   readonly name: string;
-  readonly opened: Opened;
-  readonly memory: Watched;
-  readonly filled?: Measured;
-  readonly read?: Measured;
+  readonly opened: OpenMeasurement;
+  readonly memory: ResourcePeaks;
+  readonly filled?: Measurement;
+  readonly read?: Measurement;
   /** Resident memory after the reads or, in the fill phase, after background work has finished. */
   readonly rssBytes: number;
 }
 
-export interface Overwriting {
-  readonly opened: Opened;
-  readonly measured: Measured;
+export interface OverwriteResult {
+  readonly opened: OpenMeasurement;
+  readonly measured: Measurement;
   readonly budgetBytes: number;
-  readonly memory: Watched;
+  readonly memory: ResourcePeaks;
   readonly userBytes: number;
   /** Bytes written according to the kernel's per-process count, including background work. */
   readonly writtenBytes: number;
@@ -40,10 +40,10 @@ export interface Overwriting {
 }
 
 export interface OpenResult {
-  readonly fill: Phase;
-  readonly afterClose: Phase;
-  readonly afterKill: Phase;
-  readonly overwriting: Overwriting;
+  readonly fill: PhaseResult;
+  readonly afterClose: PhaseResult;
+  readonly afterKill: PhaseResult;
+  readonly overwriting: OverwriteResult;
   readonly userBytes: number;
 }
 
@@ -75,7 +75,7 @@ export async function measurePhases(bench: Bench): Promise<OpenResult> {
 interface Fresh {
   readonly process: StoreProcess;
   readonly budgetBytes: number;
-  readonly watched: () => Watched;
+  readonly watched: () => ResourcePeaks;
 }
 
 async function inProcess<Result>(
@@ -84,7 +84,7 @@ async function inProcess<Result>(
   run: (fresh: Fresh) => Promise<Result>,
 ): Promise<Result> {
   const process = new StoreProcess();
-  const watched = watch(process.pid, bench.folder);
+  const watched = watchResourceUse(process.pid, bench.folder);
   try {
     return await run({ process, budgetBytes, watched });
   } finally {
@@ -93,13 +93,13 @@ async function inProcess<Result>(
   }
 }
 
-function open(bench: Bench, { process, budgetBytes }: Fresh, probe?: number): Promise<Opened> {
+function open(bench: Bench, { process, budgetBytes }: Fresh, probe?: number): Promise<OpenMeasurement> {
   const { folder, valueBytes } = bench;
   const options = { store: 'torc', folder, budgetBytes, valueBytes, holdsAll: true } as const;
   return process.call('open', { ...options, ...(probe === undefined ? {} : { probe }) });
 }
 
-async function fillAndClose(bench: Bench, fresh: Fresh): Promise<Phase> {
+async function fillAndClose(bench: Bench, fresh: Fresh): Promise<PhaseResult> {
   const opened = await open(bench, fresh);
   const filled = await fresh.process.call('fill', { from: 0, to: bench.keys });
   const { rssBytes } = await fresh.process.call('settle', {});
@@ -108,7 +108,7 @@ async function fillAndClose(bench: Bench, fresh: Fresh): Promise<Phase> {
   return { name: 'fill', opened, filled, memory, rssBytes };
 }
 
-async function readAndDie(bench: Bench, fresh: Fresh, all: number): Promise<Phase> {
+async function readAndDie(bench: Bench, fresh: Fresh, all: number): Promise<PhaseResult> {
   const { process } = fresh;
   const opened = await open(bench, fresh, 0);
   const read = await reads(bench, process, bench.keys);
@@ -123,7 +123,7 @@ async function readAndDie(bench: Bench, fresh: Fresh, all: number): Promise<Phas
  * Opens the store, verifies the keys that were written after the fill phase, measures random reads, and closes the
  * store. The first get reads the last key written, which was acknowledged just before the store's process was killed.
  */
-async function readAndClose(bench: Bench, fresh: Fresh, all: number): Promise<Phase> {
+async function readAndClose(bench: Bench, fresh: Fresh, all: number): Promise<PhaseResult> {
   const { process } = fresh;
   const opened = await open(bench, fresh, all - 1);
   await process.call('verify', { from: bench.keys, to: all });
@@ -138,7 +138,7 @@ async function readAndClose(bench: Bench, fresh: Fresh, all: number): Promise<Ph
  * Measures random reads, in intervals of up to a second. Each interval uses a new random seed, because a single seed
  * would repeat the same keys and cover only a small part of the store.
  */
-async function reads(bench: Bench, process: StoreProcess, keys: number): Promise<Measured> {
+async function reads(bench: Bench, process: StoreProcess, keys: number): Promise<Measurement> {
   let [way, operations, seconds] = ['', 0, 0];
   for (let seed = 1; seconds < bench.seconds; seed += 1) {
     const piece = Math.max(0.05, Math.min(1, bench.seconds - seconds));
@@ -150,7 +150,7 @@ async function reads(bench: Bench, process: StoreProcess, keys: number): Promise
   return { way, operations, seconds, opsPerSec: operations / seconds };
 }
 
-async function overwrite(bench: Bench, fresh: Fresh, keys: number): Promise<Omit<Overwriting, 'budgetBytes'>> {
+async function overwrite(bench: Bench, fresh: Fresh, keys: number): Promise<Omit<OverwriteResult, 'budgetBytes'>> {
   const { process } = fresh;
   const opened = await open(bench, fresh, 0);
   const before = await process.call('settle', {});

@@ -19,7 +19,7 @@ const warmUp = { keys: 100_000, budgetBytes: 4 * 1024 * 1024, valueBytes: 100 } 
  * Fills Node's compile cache and limits the heap, for all child processes that are started afterwards. With these
  * settings, running Torc from source takes no more memory than running an installed build.
  */
-export async function runAsBuilt(dataRoot: string, say: (line: string) => void): Promise<void> {
+export async function matchBuiltMemoryUse(dataRoot: string, say: (line: string) => void): Promise<void> {
   say('warm up: the runtime keeps the sources without their types');
   process.env['NODE_COMPILE_CACHE'] = join(dataRoot, 'compiled');
   const small = new URL('./small-heap.ts', import.meta.url).href;

@@ -5,7 +5,7 @@ import { diskBytes, residentBytes } from '../engine/usage.ts';
 
 const everyMs = 100;
 
-export interface Watched {
+export interface ResourcePeaks {
   /** Peak resident memory, as recorded by the kernel. */
   readonly peakRssBytes: number;
   /**
@@ -17,7 +17,7 @@ export interface Watched {
 }
 
 /** Starts monitoring. The returned function stops, and returns the results. */
-export function watch(pid: number, folder: string): () => Watched {
+export function watchResourceUse(pid: number, folder: string): () => ResourcePeaks {
   let peakRssBytes = 0;
   let seenRssBytes = 0;
   let seenDiskBytes = 0;

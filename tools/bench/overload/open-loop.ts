@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nameOf, valueOf } from '../cluster/lane.ts';
+import { keyNameOf, valueForKey } from '../cluster/load-connection.ts';
 import { VALUE_BYTES } from '../cluster/load.ts';
 
 const [PLUS, LF, LETTER_V] = [0x2b, 0x0a, 0x56];
@@ -16,7 +16,7 @@ const READ = Buffer.alloc(256 * 1024);
 /** Latencies are counted in 1 ms buckets, rounded up. The last bucket holds everything slower. */
 const MAX_MS = 10_000;
 
-export class Tally {
+export class PerSecondStats {
   offered = 0;
   /** Errors other than `OVERLOADED`. */
   failed = 0;
@@ -28,7 +28,7 @@ export class Tally {
 interface Burst {
   left: number;
   readonly dueMs: number;
-  readonly tally: Tally;
+  readonly tally: PerSecondStats;
 }
 
 class Line {
@@ -54,7 +54,7 @@ class Line {
   }
 
   /** Sends up to `wanted` SETs that were scheduled for `dueMs`, and returns how many it sent. */
-  send(wanted: number, dueMs: number, tally: Tally): number {
+  send(wanted: number, dueMs: number, tally: PerSecondStats): number {
     const commands = this.#commands.subarray(this.#nextByte, this.#nextByte + wanted * SET_BYTES);
     const count = commands.length / SET_BYTES;
     this.#nextByte = (this.#nextByte + commands.length) % this.#commands.length;
@@ -100,7 +100,7 @@ class Line {
   }
 }
 
-export class OpenLoop {
+export class OpenLoopLoad {
   readonly #lines: readonly Line[];
   #nextLine = 0;
 
@@ -113,7 +113,7 @@ export class OpenLoop {
     ports: readonly number[],
     keys: readonly (readonly number[])[],
     connections: number,
-  ): Promise<OpenLoop> {
+  ): Promise<OpenLoopLoad> {
     const lines = Array.from({ length: connections }, (_, n) => {
       const [node, each] = [n % ports.length, Math.ceil(connections / ports.length)];
       const own = (keys[node] ?? []).filter((_key, at) => at % each === Math.floor(n / ports.length));
@@ -121,15 +121,15 @@ export class OpenLoop {
       return new Line(ports[node] as number, own);
     });
     await Promise.all(lines.map(({ socket }) => once(socket, 'connect')));
-    return new OpenLoop(lines);
+    return new OpenLoopLoad(lines);
   }
 
   /**
    * Sends `rate` SETs per second for `seconds`, and returns one statistics object per second. Replies that arrive after
    * this method has returned still update those objects.
    */
-  async offer(rate: number, seconds: number): Promise<Tally[]> {
-    const tallies = Array.from({ length: seconds }, () => new Tally());
+  async offer(rate: number, seconds: number): Promise<PerSecondStats[]> {
+    const tallies = Array.from({ length: seconds }, () => new PerSecondStats());
     const beganMs = performance.now();
     for (let sent = 0; sent < rate * seconds; ) {
       await sleep(1);
@@ -137,7 +137,7 @@ export class OpenLoop {
       const each = Math.ceil((due - sent) / this.#lines.length);
       const dueMs = beganMs + (1000 * sent) / rate;
       while (sent < due)
-        sent += this.#send(Math.min(each, due - sent), dueMs, tallies[Math.floor(sent / rate)] as Tally);
+        sent += this.#send(Math.min(each, due - sent), dueMs, tallies[Math.floor(sent / rate)] as PerSecondStats);
     }
     return tallies;
   }
@@ -153,12 +153,12 @@ export class OpenLoop {
   }
 
   /** Sends up to `wanted` SETs on the next connection in round-robin order, and returns how many it sent. */
-  #send(wanted: number, dueMs: number, tally: Tally): number {
+  #send(wanted: number, dueMs: number, tally: PerSecondStats): number {
     this.#nextLine = (this.#nextLine + 1) % this.#lines.length;
     return (this.#lines[this.#nextLine] as Line).send(wanted, dueMs, tally);
   }
 }
 
 function setOf(key: number): string {
-  return `*3\r\n$3\r\nSET\r\n$16\r\n${nameOf(key)}\r\n$${VALUE_BYTES}\r\n${valueOf(key, VALUE_BYTES)}\r\n`;
+  return `*3\r\n$3\r\nSET\r\n$16\r\n${keyNameOf(key)}\r\n$${VALUE_BYTES}\r\n${valueForKey(key, VALUE_BYTES)}\r\n`;
 }

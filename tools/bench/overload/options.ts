@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { number, whole } from '../arguments.ts';
-import { text } from '../run-options.ts';
+import { parseNumber, parseInteger } from '../arguments.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
 export interface OverloadOptions {
   readonly seconds: number;
@@ -41,27 +41,27 @@ export function parseOverloadOptions(args: readonly string[]): OverloadOptions |
   const { values } = parseArgs({
     args: [...args],
     options: {
-      seconds: text,
-      times: text,
-      deadline: text,
-      budget: text,
-      connections: text,
+      seconds: STRING_OPTION,
+      times: STRING_OPTION,
+      deadline: STRING_OPTION,
+      budget: STRING_OPTION,
+      connections: STRING_OPTION,
       'any-node': { type: 'boolean', default: false },
-      peak: text,
-      json: text,
-      dir: text,
+      peak: STRING_OPTION,
+      json: STRING_OPTION,
+      dir: STRING_OPTION,
       help: { type: 'boolean', default: false },
     },
   });
   if (values.help) return undefined;
   return {
-    seconds: whole('--seconds', values.seconds ?? '60', 1, 3600),
-    times: number('--times', values.times ?? '2', 1, 100),
-    deadlineMs: whole('--deadline', values.deadline ?? '200', 1, 60_000),
+    seconds: parseInteger('--seconds', values.seconds ?? '60', 1, 3600),
+    times: parseNumber('--times', values.times ?? '2', 1, 100),
+    deadlineMs: parseInteger('--deadline', values.deadline ?? '200', 1, 60_000),
     budget: values.budget ?? '100ms',
     anyNode: values['any-node'],
-    connections: whole('--connections', values.connections ?? '12', 1, 1000),
-    peak: values.peak === undefined ? undefined : whole('--peak', values.peak, 100, 10_000_000),
+    connections: parseInteger('--connections', values.connections ?? '12', 1, 1000),
+    peak: values.peak === undefined ? undefined : parseInteger('--peak', values.peak, 100, 10_000_000),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'overload.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

@@ -4,12 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startRing } from '../cluster/contenders/torc.ts';
 import type { LoadTarget } from '../cluster/load.ts';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { machineText, rate, table } from '../text.ts';
-import { OpenLoop } from './open-loop.ts';
+import { machineText, rateText, renderTable } from '../text.ts';
+import { OpenLoopLoad } from './open-loop.ts';
 import type { OverloadOptions } from './options.ts';
-import { type Summary, secondsToCalm, summaryOf } from './summary.ts';
+import { type Summary, secondsToRecover, summaryOf } from './summary.ts';
 
 const KEYS = 100_000;
 const SETTLE_MS = 4000;
@@ -21,9 +21,9 @@ const WARM_UP = { rates: [2000, 10_000, 30_000, 10_000], seconds: 3 };
 /**
  * Settings of the search for peak throughput. The search starts at `firstRate`, and multiplies the request rate by
  * `growth` at each step. It ends after two consecutive steps in which the fraction of requests answered in time is
- * below `leastShare`.
+ * below `minShare`.
  */
-const SEARCH = { firstRate: 8000, growth: 1.25, seconds: 2, leastShare: 0.9 };
+const SEARCH = { firstRate: 8000, growth: 1.25, seconds: 2, minShare: 0.9 };
 
 /**
  * Settings for repeating the search for the ring's peak throughput. One search is not enough, because it also warms up
@@ -38,7 +38,7 @@ export async function benchOverload(options: OverloadOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
   const [nodesCore, loadCore] = twoCores();
-  const programs = (await ringPrograms(dataRoot, mainFileOf())).map((program) => ({
+  const programs = (await ringNodeCommands(dataRoot, mainFileOf())).map((program) => ({
     ...program,
     file: 'taskset',
     args: ['-c', nodesCore, program.file, ...program.args, '--latency-budget', options.budget],
@@ -50,7 +50,7 @@ export async function benchOverload(options: OverloadOptions): Promise<void> {
   const search = options.peak === undefined ? await searchPeak(load, options) : [];
   const peak = options.peak ?? peakOf(search);
 
-  process.stderr.write(`offering ${options.times} times ${rate(peak)} for ${options.seconds} s\n`);
+  process.stderr.write(`offering ${options.times} times ${rateText(peak)} for ${options.seconds} s\n`);
   const nodesCpuMs = (): number => ring.servers.reduce((sum, server) => sum + server.cpuMs(), 0);
   const [cpuBefore, nodesBeforeMs] = [process.cpuUsage(), nodesCpuMs()];
   const during = await load.offer(Math.round(options.times * peak), options.seconds);
@@ -63,11 +63,15 @@ export async function benchOverload(options: OverloadOptions): Promise<void> {
 
   const [overload, calm] = [summaryOf(during, options.deadlineMs), summaryOf(after, options.deadlineMs)];
   const seconds = [...during, ...after].map((tally) => summaryOf([tally], options.deadlineMs));
-  const calmSeconds = secondsToCalm(seconds.slice(during.length));
+  const calmSeconds = secondsToRecover(seconds.slice(during.length));
   const loadShare = (user + system) / 1e6 / options.seconds;
   const lines = [
     `SETs a second; goodput: answered OK within ${options.deadlineMs} ms\n`,
-    table(HEADING, [...search.map((step) => rowOf('search', step)), rowOf('overload', overload), rowOf('after', calm)]),
+    renderTable(HEADING, [
+      ...search.map((step) => rowOf('search', step)),
+      rowOf('overload', overload),
+      rowOf('after', calm),
+    ]),
     aimsText(overload, peak, calmSeconds),
     `During the overload the load used ${percent(loadShare)} of its core, and the nodes ${percent(nodesShare)} of theirs.\n`,
     machineText(machine, machine.runtime),
@@ -88,13 +92,13 @@ function twoCores(): readonly [string, string] {
   return [first, second];
 }
 
-async function warmLoad(ring: LoadTarget, { anyNode, connections }: OverloadOptions): Promise<OpenLoop> {
+async function warmLoad(ring: LoadTarget, { anyNode, connections }: OverloadOptions): Promise<OpenLoopLoad> {
   const all = Array.from({ length: KEYS }, (_, key) => key);
   const anywhere = ring.ports.map((_, node) => all.filter((key) => key % ring.ports.length === node));
   // Wait for leadership to settle. In a new ring, any replica may win a partition's first election, and it soon hands
   // over to the partition's preferred leader.
   await sleep(SETTLE_MS);
-  const load = await OpenLoop.open(
+  const load = await OpenLoopLoad.open(
     ring.ports,
     (anyNode ? undefined : await ring.keysByLeader?.(all)) ?? anywhere,
     connections,
@@ -104,7 +108,7 @@ async function warmLoad(ring: LoadTarget, { anyNode, connections }: OverloadOpti
   return load;
 }
 
-async function searchPeak(load: OpenLoop, { deadlineMs }: OverloadOptions): Promise<Summary[]> {
+async function searchPeak(load: OpenLoopLoad, { deadlineMs }: OverloadOptions): Promise<Summary[]> {
   process.stderr.write('looking for the peak\n');
   const steps = await raiseRate(load, SEARCH.firstRate, deadlineMs);
   for (let before = 0; peakOf(steps) > REPEAT.gain * before; ) {
@@ -118,9 +122,9 @@ function peakOf(steps: readonly Summary[]): number {
   return Math.max(...steps.map(({ goodput }) => goodput));
 }
 
-async function raiseRate(load: OpenLoop, firstRate: number, deadlineMs: number): Promise<Summary[]> {
+async function raiseRate(load: OpenLoopLoad, firstRate: number, deadlineMs: number): Promise<Summary[]> {
   const steps: Summary[] = [];
-  const isBeyond = ({ goodput, offered }: Summary): boolean => goodput < SEARCH.leastShare * offered;
+  const isBeyond = ({ goodput, offered }: Summary): boolean => goodput < SEARCH.minShare * offered;
   for (let offered = firstRate; steps.length < 2 || !steps.slice(-2).every(isBeyond); offered *= SEARCH.growth) {
     const tallies = await load.offer(Math.round(offered), SEARCH.seconds);
     await load.drain(DRAIN_MS);
@@ -135,10 +139,10 @@ function rowOf(name: string, one: Summary): string[] {
   const refusalMs = [one.refusedP50Ms, one.refusedP99Ms].map((ms) => (one.refused === 0 ? '-' : String(ms)));
   return [
     name,
-    rate(one.offered),
-    rate(one.goodput),
+    rateText(one.offered),
+    rateText(one.goodput),
     String(one.okP99Ms),
-    rate(one.refused),
+    rateText(one.refused),
     ...refusalMs,
     String(one.failed),
   ];
@@ -150,12 +154,12 @@ function percent(share: number): string {
 
 function aimsText({ goodput, refused, refusedP99Ms }: Summary, peak: number, calmSeconds: number | undefined): string {
   const verdict = (isMet: boolean): string => (isMet ? 'met' : 'MISSED');
-  return table(
+  return renderTable(
     ['', '', 'aim', 'measured'],
     [
       [
         verdict(goodput >= AIMS.goodputShare * peak),
-        `goodput, of a peak of ${rate(peak)}`,
+        `goodput, of a peak of ${rateText(peak)}`,
         `>= ${100 * AIMS.goodputShare} %`,
         percent(goodput / peak),
       ],

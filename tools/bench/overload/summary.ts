@@ -1,5 +1,5 @@
 /** Combines the per-second statistics of the overload benchmark into a summary of a longer period. */
-import type { Tally } from './open-loop.ts';
+import type { PerSecondStats } from './open-loop.ts';
 
 /** The results of a period of load. Rates are per second. */
 export interface Summary {
@@ -13,7 +13,7 @@ export interface Summary {
   readonly refusedP99Ms: number;
 }
 
-export function summaryOf(tallies: readonly Tally[], deadlineMs: number): Summary {
+export function summaryOf(tallies: readonly PerSecondStats[], deadlineMs: number): Summary {
   const ok = added(tallies.map(({ okByMs }) => okByMs));
   const refused = added(tallies.map(({ refusedByMs }) => refusedByMs));
   return {
@@ -33,7 +33,7 @@ export function summaryOf(tallies: readonly Tally[], deadlineMs: number): Summar
 const CALM_SECONDS = 3;
 
 /** Returns the number of seconds until the ring recovered, or undefined if it did not. */
-export function secondsToCalm(seconds: readonly Summary[]): number | undefined {
+export function secondsToRecover(seconds: readonly Summary[]): number | undefined {
   const areCalm = seconds.map(({ goodput, offered, refused }) => refused === 0 && goodput >= 0.99 * offered);
   const first = areCalm.findIndex(
     (_, at) => areCalm.slice(at, at + CALM_SECONDS).filter(Boolean).length === CALM_SECONDS,

@@ -1,7 +1,7 @@
 /** The options of `npm run bench -- page`, and their help. */
 import { parseArgs } from 'node:util';
-import { whole } from '../arguments.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { parseInteger } from '../arguments.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface PageBenchOptions extends RunOptions {
   readonly rates: readonly number[];
@@ -23,8 +23,11 @@ A page is a reader of the feed that the browser reads.
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parsePageOptions(args: readonly string[]): PageBenchOptions | undefined {
   const { json, dir, help, rounds, seconds } = runArguments;
-  const { values } = parseArgs({ args: [...args], options: { json, dir, help, rounds, seconds, rates: text } });
+  const { values } = parseArgs({
+    args: [...args],
+    options: { json, dir, help, rounds, seconds, rates: STRING_OPTION },
+  });
   if (values.help) return undefined;
-  const rates = (values.rates ?? '0,1000').split(',').map((rate) => whole('--rates', rate, 0, 100_000));
+  const rates = (values.rates ?? '0,1000').split(',').map((rate) => parseInteger('--rates', rate, 0, 100_000));
   return { ...runOptions('page', values, { rounds: 10, seconds: 5 }), rates };
 }

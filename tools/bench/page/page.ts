@@ -1,12 +1,12 @@
 /** Measures the processor time that open live pages cost the node that serves them, and its peers. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PageFeed } from '@torc/testkit/clients/page-feed';
+import { LivePageFeed } from '@torc/testkit/clients/live-page-feed';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePort, type ServerProcess, startServer } from '../server-process.ts';
-import { spreadOf } from '../spread.ts';
-import { machineText, spread, table } from '../text.ts';
+import { minMedianMaxOf } from '../statistics.ts';
+import { machineText, minMedianMaxText, renderTable } from '../text.ts';
 import type { PageBenchOptions } from './options.ts';
 import { SteadyLoad } from './steady-load.ts';
 
@@ -30,7 +30,7 @@ export async function benchPage(options: PageBenchOptions): Promise<void> {
   const folder = makeDataRoot(options.dataFolder);
   const machine = describeMachine(folder);
   const httpPort = await freePort();
-  const programs = await ringPrograms(folder, mainFileOf());
+  const programs = await ringNodeCommands(folder, mainFileOf());
   const servers = await Promise.all(
     programs.map((one, at) =>
       startServer(at === 0 ? { ...one, args: [...one.args, '--http-port', `${httpPort}`] } : one),
@@ -64,7 +64,7 @@ async function measure(
   pages: number,
   seconds: number,
 ): Promise<Pick<Measured, 'serving' | 'peer'>> {
-  const feeds = await Promise.all(Array.from({ length: pages }, () => PageFeed.open(url)));
+  const feeds = await Promise.all(Array.from({ length: pages }, () => LivePageFeed.open(url)));
   await sleep(SETTLE_MS);
   const [beganMs, before] = [performance.now(), servers.map((server) => server.cpuMs())];
   await sleep(1000 * seconds);
@@ -78,7 +78,8 @@ async function measure(
 function report(rates: readonly number[], rounds: readonly Measured[]): string {
   const rows = rates.flatMap((rate) => {
     const withPages = (pages: number): Measured[] => rounds.filter((one) => one.rate === rate && one.pages === pages);
-    const cell = (shares: readonly number[]): string => spread(spreadOf(shares), (share) => share.toFixed(1));
+    const cell = (shares: readonly number[]): string =>
+      minMedianMaxText(minMedianMaxOf(shares), (share) => share.toFixed(1));
     const none = withPages(0);
     return PAGES.map((pages) => {
       const same = withPages(pages);
@@ -87,5 +88,8 @@ function report(rates: readonly number[], rounds: readonly Measured[]): string {
       return [String(rate), String(pages), cell(same.map(({ serving }) => serving)), added('serving'), added('peer')];
     });
   });
-  return table(['commands/s', 'pages', 'serving node, % of a core', 'added by pages', 'added on each peer'], rows);
+  return renderTable(
+    ['commands/s', 'pages', 'serving node, % of a core', 'added by pages', 'added on each peer'],
+    rows,
+  );
 }

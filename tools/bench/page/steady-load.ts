@@ -1,5 +1,5 @@
 /** Sends GET and SET at a given rate to the nodes of a ring, with a few keys much more popular than the rest. */
-import { randomFrom } from '@torc/base/draws/random';
+import { seededRandom } from '@torc/base/distributions/random';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 
 const TICK_MS = 10;
@@ -11,7 +11,7 @@ const VALUE = 'v'.repeat(100);
 export class SteadyLoad implements Disposable {
   readonly #clients: readonly RawClient[];
   readonly #timer: NodeJS.Timeout;
-  readonly #random = randomFrom(1);
+  readonly #random = seededRandom(1);
   #pending = 0;
 
   private constructor(clients: readonly RawClient[], perSecondAt: (elapsedMs: number) => number) {

@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { number, whole } from '../arguments.ts';
-import { text } from '../run-options.ts';
+import { parseNumber, parseInteger } from '../arguments.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
 export interface PausesOptions {
   readonly minutes: number;
@@ -40,19 +40,25 @@ for the disk set apart. Needs Linux.
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parsePausesOptions(args: readonly string[]): PausesOptions | undefined {
-  const load = { minutes: text, rate: text, keys: text, pipeline: text, connections: text };
+  const load = {
+    minutes: STRING_OPTION,
+    rate: STRING_OPTION,
+    keys: STRING_OPTION,
+    pipeline: STRING_OPTION,
+    connections: STRING_OPTION,
+  };
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
     args: [...args],
-    options: { ...load, profile: text, perf: flag, json: text, dir: text, help: flag },
+    options: { ...load, profile: STRING_OPTION, perf: flag, json: STRING_OPTION, dir: STRING_OPTION, help: flag },
   });
   if (values.help) return undefined;
   return {
-    minutes: number('--minutes', values.minutes ?? '10', 0.1, 120),
-    rate: values.rate === undefined ? undefined : whole('--rate', values.rate, 1000, 10_000_000),
-    keys: whole('--keys', values.keys ?? '1000000', 1000, 10_000_000),
-    pipeline: whole('--pipeline', values.pipeline ?? '16', 1, 1000),
-    connections: whole('--connections', values.connections ?? '50', 2, 1000),
+    minutes: parseNumber('--minutes', values.minutes ?? '10', 0.1, 120),
+    rate: values.rate === undefined ? undefined : parseInteger('--rate', values.rate, 1000, 10_000_000),
+    keys: parseInteger('--keys', values.keys ?? '1000000', 1000, 10_000_000),
+    pipeline: parseInteger('--pipeline', values.pipeline ?? '16', 1, 1000),
+    connections: parseInteger('--connections', values.connections ?? '50', 2, 1000),
     profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
     usesPerf: values.perf,
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'pauses.json')),

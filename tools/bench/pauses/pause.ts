@@ -2,10 +2,10 @@
  * The event-loop stalls and garbage collections that `probe.ts` records in a node, and their summary. This file does no
  * I/O.
  */
-export const AIM_MS = 20;
+export const TARGET_MAX_STALL_MS = 20;
 /** Shorter stalls are not recorded. */
 export const MIN_STALL_MS = 10;
-export const WRITE_EVERY_MS = 1000;
+export const PROBE_WRITE_INTERVAL_MS = 1000;
 
 interface Collection {
   readonly kind: 'collection';
@@ -82,7 +82,7 @@ export function summarise(pauses: readonly Pause[]): PauseSummary {
   }
   return {
     collections: collections.length,
-    longestCollectionMs: collections.reduce((most, { ms }) => Math.max(most, ms), 0),
+    longestCollectionMs: collections.reduce((max, { ms }) => Math.max(max, ms), 0),
     longestOwnCollectionMs,
     stalls: stalls.toSorted((a, b) => b.ownMs - a.ownMs),
   };

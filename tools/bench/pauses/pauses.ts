@@ -5,17 +5,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { Progress } from '../../progress.ts';
 import { startRing } from '../cluster/contenders/torc.ts';
-import { fillCluster, runClusterLoad, type Share, sharesOf } from '../cluster/load.ts';
+import { fillCluster, runClusterLoad, type ConnectionWithKeys, openLoadConnections } from '../cluster/load.ts';
 import { describeMachine } from '../machine.ts';
-import { PERF_FLAGS, perf, record, requirePerf } from '../perf.ts';
-import { mainFileOf, NODE_NAMES, profileFlags, ringPrograms } from '../ring.ts';
+import { PERF_FLAGS, runPerf, perfRecord, requirePerf } from '../perf.ts';
+import { mainFileOf, NODE_NAMES, profileFlags, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePorts } from '../server-process.ts';
 import { machineText } from '../text.ts';
 import type { PausesOptions } from './options.ts';
-import { type Pause, summarise, WRITE_EVERY_MS } from './pause.ts';
-import { type Loads, type NodePauses, pausesReport, type Work } from './report.ts';
-import { SAMPLES_PER_SECOND, samplesIn, withSamples } from './samples.ts';
+import { type Pause, summarise, PROBE_WRITE_INTERVAL_MS } from './pause.ts';
+import { type LoadResults, type NodePauses, pausesReport, type BackgroundWorkCounts } from './report.ts';
+import { SAMPLES_PER_SECOND, parsePerfSamples, annotateStalls } from './samples.ts';
 
 const WARM_SECONDS = 5;
 const REPAIR_EVERY_MS = 45_000;
@@ -26,7 +26,7 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   const machine = describeMachine(dataRoot);
   const probe = new URL('./probe.ts', import.meta.url);
   probe.searchParams.set('folder', dataRoot);
-  const programs = await ringPrograms(dataRoot, mainFileOf(), [
+  const programs = await ringNodeCommands(dataRoot, mainFileOf(), [
     '--import',
     probe.href,
     ...profileFlags(options.profileFolder),
@@ -38,9 +38,9 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   );
   process.stderr.write(`filling the ring with ${options.keys} keys\n`);
   await fillCluster(ring, options.keys);
-  await runMixedLoad(await sharesOf(ring, 'leader', options), options, WARM_SECONDS);
+  await runMixedLoad(await openLoadConnections(ring, 'leader', options), options, WARM_SECONDS);
   const before = await Promise.all(metricsPorts.map(metricsAt));
-  const shares = await sharesOf(ring, 'leader', options);
+  const shares = await openLoadConnections(ring, 'leader', options);
 
   const beganMs = Date.now();
   const lengthMs = options.minutes * 60_000;
@@ -54,7 +54,7 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   clearInterval(repairs);
 
   const script = (await sampling) ?? '';
-  await sleep(2 * WRITE_EVERY_MS);
+  await sleep(2 * PROBE_WRITE_INTERVAL_MS);
   const after = await Promise.all(metricsPorts.map(metricsAt));
   await Promise.all(ring.servers.map((server) => server.stop()));
   const nodes = ring.servers.map(
@@ -62,7 +62,11 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
       name: NODE_NAMES[i] as string,
       ...workBetween(before[i] as string, after[i] as string),
       ...summarise(
-        during(withSamples(pausesIn(join(dataRoot, `${pid}.jsonl`)), samplesIn(script, pid)), beganMs, lengthMs),
+        during(
+          annotateStalls(pausesIn(join(dataRoot, `${pid}.jsonl`)), parsePerfSamples(script, pid)),
+          beganMs,
+          lengthMs,
+        ),
       ),
     }),
   );
@@ -71,11 +75,11 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
 }
 
 async function runMixedLoad(
-  shares: readonly Share[],
+  shares: readonly ConnectionWithKeys[],
   { pipeline, rate }: PausesOptions,
   seconds: number,
-): Promise<Loads> {
-  const half = (parity: number): Share[] => shares.filter((_, at) => at % 2 === parity);
+): Promise<LoadResults> {
+  const half = (parity: number): ConnectionWithKeys[] => shares.filter((_, at) => at % 2 === parity);
   const [SET, GET] = await Promise.all([
     runClusterLoad(half(0), { command: 'SET', pipeline, rate, seconds }),
     runClusterLoad(half(1), { command: 'GET', pipeline, rate, seconds }),
@@ -84,12 +88,12 @@ async function runMixedLoad(
 }
 
 /**
- * Samples the nodes' main threads with `perf`, and returns the samples as text. They are decoded only after the load
+ * Samples the nodes' main threads with `runPerf`, and returns the samples as text. They are decoded only after the load
  * has ended, so that decoding does not compete with it for CPU.
  */
 async function sampled(pids: readonly number[], seconds: number, file: string): Promise<string> {
-  await record({ pids, threads: 'main', perSecond: SAMPLES_PER_SECOND, seconds: seconds + 1, file });
-  return perf('script', '--input', file, '--fields', 'tid,time,ip,sym');
+  await perfRecord({ pids, threads: 'main', perSecond: SAMPLES_PER_SECOND, seconds: seconds + 1, file });
+  return runPerf('script', '--input', file, '--fields', 'tid,time,ip,sym');
 }
 
 /** Starts a repair, in which the node compares Merkle trees with the followers of all partitions that it leads. */
@@ -102,7 +106,7 @@ async function metricsAt(port: number): Promise<string> {
   return (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
 }
 
-function workBetween(before: string, after: string): Work {
+function workBetween(before: string, after: string): BackgroundWorkCounts {
   const growth = (series: RegExp): number =>
     Number(series.exec(after)?.[1] ?? 0) - Number(series.exec(before)?.[1] ?? 0);
   return {

@@ -7,7 +7,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
-import { MIN_STALL_MS, type Pause, WRITE_EVERY_MS } from './pause.ts';
+import { MIN_STALL_MS, type Pause, PROBE_WRITE_INTERVAL_MS } from './pause.ts';
 
 const TICK_MS = 2;
 const { readSync } = fs;
@@ -21,7 +21,7 @@ if (isMainThread) {
   setInterval(() => {
     file.write(lines);
     lines = '';
-  }, WRITE_EVERY_MS).unref();
+  }, PROBE_WRITE_INTERVAL_MS).unref();
   timeFileCalls();
   watchStalls();
   new PerformanceObserver((list) => {

@@ -1,16 +1,18 @@
 /** Formats the report of the pauses benchmark. */
-import type { ClusterCommand } from '../cluster/lane.ts';
+import type { ClusterCommand } from '../cluster/load-connection.ts';
 import type { LoadResult } from '../cluster/load.ts';
-import { rate, table } from '../text.ts';
+import { rateText, renderTable } from '../text.ts';
 import type { PausesOptions } from './options.ts';
-import { AIM_MS, type ExplainedStall, MIN_STALL_MS, type PauseSummary } from './pause.ts';
+import { TARGET_MAX_STALL_MS, type ExplainedStall, MIN_STALL_MS, type PauseSummary } from './pause.ts';
 
-export type Loads = Readonly<Record<ClusterCommand, LoadResult>>;
+export type LoadResults = Readonly<Record<ClusterCommand, LoadResult>>;
 
 /** A node's background work during the load. */
-export type Work = Readonly<Record<'flushes' | 'compactions' | 'equalTrees' | 'differingTrees' | 'terms', number>>;
+export type BackgroundWorkCounts = Readonly<
+  Record<'flushes' | 'compactions' | 'equalTrees' | 'differingTrees' | 'terms', number>
+>;
 
-export interface NodePauses extends Work, PauseSummary {
+export interface NodePauses extends BackgroundWorkCounts, PauseSummary {
   readonly name: string;
 }
 
@@ -33,31 +35,32 @@ const FIGURES: Readonly<Record<string, (node: NodePauses) => number>> = {
   '  by time on a processor': (node) => longest(node, 'ranMs'),
   '    of it stopped by a hypervisor': (node) => longest(node, 'stoppedMs'),
   '  by own time': (node) => longest(node, 'ownMs'),
-  [`stalls over ${AIM_MS} ms`]: (node) => node.stalls.filter(({ ms }) => ms > AIM_MS).length,
-  '  without waits': (node) => node.stalls.filter(({ ownMs, stoppedMs }) => ownMs + stoppedMs > AIM_MS).length,
-  '  of own time': (node) => node.stalls.filter(({ ownMs }) => ownMs > AIM_MS).length,
+  [`stalls over ${TARGET_MAX_STALL_MS} ms`]: (node) => node.stalls.filter(({ ms }) => ms > TARGET_MAX_STALL_MS).length,
+  '  without waits': (node) =>
+    node.stalls.filter(({ ownMs, stoppedMs }) => ownMs + stoppedMs > TARGET_MAX_STALL_MS).length,
+  '  of own time': (node) => node.stalls.filter(({ ownMs }) => ownMs > TARGET_MAX_STALL_MS).length,
 };
 
-export function pausesReport(options: PausesOptions, loads: Loads, nodes: readonly NodePauses[]): string {
+export function pausesReport(options: PausesOptions, loads: LoadResults, nodes: readonly NodePauses[]): string {
   const { minutes, keys, connections, pipeline } = options;
   const parts: readonly Part[] = ['atMs', 'ms', 'processorMs', 'diskMs', 'stoppedMs', 'ownMs', 'ranMs', 'collectingMs'];
   return [
     `Three nodes for ${minutes} min: ${keys} keys, ${connections} connections, pipelines of ${pipeline}. Times in ms\n`,
-    table(
+    renderTable(
       ['', 'a second', 'p50', 'p99', 'wrong replies'],
       Object.entries(loads).map(([name, load]) => [
         name,
-        rate(load.opsPerSec),
+        rateText(load.opsPerSec),
         ...[load.p50Ms, load.p99Ms, load.errors].map(shown),
       ]),
     ),
     `Own time is without waits for a processor and for the disk. Stalls below ${MIN_STALL_MS} ms count as 0\n`,
-    table(
+    renderTable(
       ['', ...nodes.map(({ name }) => name)],
       Object.entries(FIGURES).map(([name, figure]) => [name, ...nodes.map(figure).map(shown)]),
     ),
     'The stalls with the most own time\n',
-    table(
+    renderTable(
       ['node', 'began at', 'stall', 'processor wait', 'disk wait', 'stopped', 'own', 'ran', 'collecting', 'samples'],
       nodes.flatMap(({ name, stalls }) =>
         stalls
@@ -65,18 +68,18 @@ export function pausesReport(options: PausesOptions, loads: Loads, nodes: readon
           .map((stall) => [name, ...parts.map((part) => shown(stall[part])), stall.mostlyIn ?? '']),
       ),
     ),
-    `Aim, no stall with more than ${AIM_MS} ms of own time: ${verdictOf(nodes)}\n`,
+    `Aim, no stall with more than ${TARGET_MAX_STALL_MS} ms of own time: ${verdictOf(nodes)}\n`,
   ].join('\n');
 }
 
 function verdictOf(nodes: readonly NodePauses[]): string {
-  if (nodes.some((node) => longest(node, 'ownMs') > AIM_MS)) return 'MISSED';
+  if (nodes.some((node) => longest(node, 'ownMs') > TARGET_MAX_STALL_MS)) return 'MISSED';
   const isShown = nodes.every(({ compactions, equalTrees }) => compactions > 0 && equalTrees > 0);
   return isShown ? 'met' : 'not shown, because a node did not compact, or compared no trees';
 }
 
 function longest({ stalls }: NodePauses, part: Part): number {
-  return stalls.reduce((most, stall) => Math.max(most, stall[part]), 0);
+  return stalls.reduce((max, stall) => Math.max(max, stall[part]), 0);
 }
 
 function shown(value: number): string {

@@ -8,7 +8,7 @@
  * A gap can also mean that `perf` lost samples. The report therefore gives the stall counts both with and without this
  * subtraction.
  */
-import { shortName } from '../perf.ts';
+import { shortSymbolName } from '../perf.ts';
 import type { Pause } from './pause.ts';
 
 export const SAMPLES_PER_SECOND = 1000;
@@ -25,7 +25,7 @@ export interface Sample {
 }
 
 /** Parses one thread's samples from the output of `perf script --fields tid,time,ip,sym`. */
-export function samplesIn(script: string, thread: number): readonly Sample[] {
+export function parsePerfSamples(script: string, thread: number): readonly Sample[] {
   const lines = script.matchAll(new RegExp(`^ *${thread} +([\\d.]+): +\\w+ (.*)$`, 'gm'));
   return Array.from(lines, ([, seconds, name = '']) => ({ atMs: 1000 * Number(seconds), name }));
 }
@@ -34,7 +34,7 @@ export function samplesIn(script: string, thread: number): readonly Sample[] {
  * Annotates each event-loop stall using the `perf` samples that were taken during it. `pauses` and `samples` must be in
  * chronological order. A stall outside the sampled period is left unchanged.
  */
-export function withSamples(pauses: readonly Pause[], samples: readonly Sample[]): readonly Pause[] {
+export function annotateStalls(pauses: readonly Pause[], samples: readonly Sample[]): readonly Pause[] {
   let first = 0;
   return pauses.map((pause) => {
     if (pause.kind !== 'stall') return pause;
@@ -51,5 +51,5 @@ function commonest(samples: readonly Sample[]): string {
   const counts = new Map<string, number>();
   for (const { name } of samples) counts.set(name, (counts.get(name) ?? 0) + 1);
   const [name = '', count = 0] = [...counts].sort((a, b) => b[1] - a[1])[0] ?? [];
-  return `${count} of ${samples.length}: ${shortName(name).slice(0, 60)}`;
+  return `${count} of ${samples.length}: ${shortSymbolName(name).slice(0, 60)}`;
 }

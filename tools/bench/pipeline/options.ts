@@ -1,7 +1,7 @@
 /** The options of `npm run bench -- pipeline`, and their help. */
 import { parseArgs } from 'node:util';
-import { whole } from '../arguments.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { parseInteger } from '../arguments.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface PipelineBenchOptions extends RunOptions {
   readonly length: number;
@@ -28,8 +28,8 @@ unsharded database. One client sends one pipeline at a time, to the nodes in tur
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parsePipelineOptions(args: readonly string[]): PipelineBenchOptions | undefined {
-  const { values } = parseArgs({ args: [...args], options: { ...runArguments, length: text } });
+  const { values } = parseArgs({ args: [...args], options: { ...runArguments, length: STRING_OPTION } });
   if (values.help) return undefined;
-  const length = whole('--length', values.length ?? String(LENGTH), 1, 100_000);
+  const length = parseInteger('--length', values.length ?? String(LENGTH), 1, 100_000);
   return { ...runOptions('pipeline', values, values.quick ? quick : full), length };
 }

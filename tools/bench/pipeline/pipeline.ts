@@ -2,16 +2,16 @@
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { startRing } from '../cluster/contenders/torc.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { spreadOf } from '../spread.ts';
+import { minMedianMaxOf } from '../statistics.ts';
 import type { PipelineBenchOptions } from './options.ts';
 
 const AIM = 2;
 const LAYOUTS = ['sharded', 'unsharded'] as const;
 
 export async function benchPipeline(options: PipelineBenchOptions): Promise<void> {
-  const nodes = await ringPrograms(makeDataRoot(options.dataFolder), mainFileOf());
+  const nodes = await ringNodeCommands(makeDataRoot(options.dataFolder), mainFileOf());
   const ring = await startRing(nodes.map((node) => ({ ...node, args: [...node.args, '--unsharded', '1-15'] })));
   const clients = await Promise.all(ring.ports.map((port) => RawClient.connect(port)));
   const rows: object[] = [];
@@ -20,9 +20,9 @@ export async function benchPipeline(options: PipelineBenchOptions): Promise<void
     await measureRound(clients, options);
     const rounds: number[][] = [];
     while (rounds.length < options.rounds) rounds.push(await measureRound(clients, options));
-    const fastestMs = spreadOf(rounds.map((times) => Math.min(...times))).median;
-    const slowestMs = spreadOf(rounds.map((times) => Math.max(...times))).median;
-    const ratio = spreadOf(rounds.map((times) => Math.max(...times) / Math.min(...times)));
+    const fastestMs = minMedianMaxOf(rounds.map((times) => Math.min(...times))).median;
+    const slowestMs = minMedianMaxOf(rounds.map((times) => Math.max(...times))).median;
+    const ratio = minMedianMaxOf(rounds.map((times) => Math.max(...times) / Math.min(...times)));
     console.log(
       `${layout}: ${fastestMs.toFixed(2)} ms through the fastest node, ${slowestMs.toFixed(2)} ms through the slowest; ` +
         `ratio ${ratio.median.toFixed(2)} (${ratio.min.toFixed(2)} to ${ratio.max.toFixed(2)}); the aim is ${AIM} or less`,
@@ -50,5 +50,5 @@ async function measureRound(
       timesMs.push(performance.now() - beganMs);
     }
   }
-  return lanes.map(({ timesMs }) => spreadOf(timesMs).median);
+  return lanes.map(({ timesMs }) => minMedianMaxOf(timesMs).median);
 }

@@ -1,5 +1,5 @@
 /** Assigns each line of `perf report --sort dso,sym` to an area of the code. This file does no I/O. */
-import { shortName } from '../perf.ts';
+import { shortSymbolName } from '../perf.ts';
 
 /**
  * The regular expressions that assign each line of `perf report` to an area of the code. A line belongs to the first
@@ -15,29 +15,29 @@ const PATTERNS = {
   records: /./,
 } as const;
 
-export type Area = keyof typeof PATTERNS;
+export type CodeArea = keyof typeof PATTERNS;
 
-export const AREAS = Object.keys(PATTERNS) as readonly Area[];
+export const CODE_AREAS = Object.keys(PATTERNS) as readonly CodeArea[];
 
-export interface Sampled {
+export interface SampledFunction {
   readonly percent: number;
-  readonly area: Area;
+  readonly area: CodeArea;
   readonly name: string;
 }
 
 /** Returns the sampled functions, most expensive first. Each function's share is summed over all processes. */
-export function sampledIn(report: string): readonly Sampled[] {
-  const byName = new Map<string, Sampled>();
+export function parsePerfReport(report: string): readonly SampledFunction[] {
+  const byName = new Map<string, SampledFunction>();
   for (const [, share = '', line = ''] of report.matchAll(/^ *([\d.]+)% +.*?(\[[.k]\] .*?) *$/gm)) {
-    const area = AREAS.find((one) => PATTERNS[one].test(line)) as Area;
-    const name = shortName(line.slice('[.] '.length));
+    const area = CODE_AREAS.find((one) => PATTERNS[one].test(line)) as CodeArea;
+    const name = shortSymbolName(line.slice('[.] '.length));
     byName.set(name, { name, area, percent: Number(share) + (byName.get(name)?.percent ?? 0) });
   }
   return [...byName.values()].sort((a, b) => b.percent - a.percent);
 }
 
-export function percentByArea(sampled: readonly Sampled[]): Readonly<Record<Area, number>> {
-  const sums = Object.fromEntries(AREAS.map((area) => [area, 0])) as Record<Area, number>;
+export function percentByArea(sampled: readonly SampledFunction[]): Readonly<Record<CodeArea, number>> {
+  const sums = Object.fromEntries(CODE_AREAS.map((area) => [area, 0])) as Record<CodeArea, number>;
   const all = sampled.reduce((sum, { percent }) => sum + percent, 0);
   for (const { area, percent } of sampled) sums[area] += (100 * percent) / all;
   return sums;

@@ -2,9 +2,9 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { chosen, list, number, whole } from '../arguments.ts';
-import type { ClusterCommand } from '../cluster/lane.ts';
-import { text } from '../run-options.ts';
+import { parseChoices, parseList, parseNumber, parseInteger } from '../arguments.ts';
+import type { ClusterCommand } from '../cluster/load-connection.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
 export const SETUPS = ['lone', 'leader', 'one-node'] as const;
 
@@ -40,19 +40,26 @@ Needs Linux and perf (Debian: linux-perf), with the right to sample the kernel.
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseProfileOptions(args: readonly string[]): ProfileOptions | undefined {
-  const rows = { setups: text, commands: text, pipelines: text, seconds: text, warm: text, functions: text };
+  const rows = {
+    setups: STRING_OPTION,
+    commands: STRING_OPTION,
+    pipelines: STRING_OPTION,
+    seconds: STRING_OPTION,
+    warm: STRING_OPTION,
+    functions: STRING_OPTION,
+  };
   const { values } = parseArgs({
     args: [...args],
-    options: { ...rows, json: text, dir: text, help: { type: 'boolean', default: false } },
+    options: { ...rows, json: STRING_OPTION, dir: STRING_OPTION, help: { type: 'boolean', default: false } },
   });
   if (values.help) return undefined;
   return {
-    setups: chosen('--setups', values.setups, SETUPS),
-    commands: chosen('--commands', values.commands, ['SET', 'GET'] as const),
-    pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000)),
-    seconds: number('--seconds', values.seconds ?? '2', 0.1, 60),
-    warmSeconds: number('--warm', values.warm ?? '6', 0.1, 600),
-    functions: whole('--functions', values.functions ?? '0', 0, 200),
+    setups: parseChoices('--setups', values.setups, SETUPS),
+    commands: parseChoices('--commands', values.commands, ['SET', 'GET'] as const),
+    pipelines: parseList(values.pipelines ?? '1,16,100').map((item) => parseInteger('--pipelines', item, 1, 1000)),
+    seconds: parseNumber('--seconds', values.seconds ?? '2', 0.1, 60),
+    warmSeconds: parseNumber('--warm', values.warm ?? '6', 0.1, 600),
+    functions: parseInteger('--functions', values.functions ?? '0', 0, 200),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'profile.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

@@ -3,16 +3,16 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../cluster/contenders/contender.ts';
 import { startRing } from '../cluster/contenders/torc.ts';
-import { fillCluster, runClusterLoad, sharesOf } from '../cluster/load.ts';
-import { respLanes } from '../cluster/resp-lane.ts';
-import { type ClusterRow, rowName } from '../cluster/rows.ts';
+import { fillCluster, runClusterLoad, openLoadConnections } from '../cluster/load.ts';
+import { respConnectionOpener } from '../cluster/resp-connection.ts';
+import { type ClusterWorkload, workloadName } from '../cluster/workloads.ts';
 import { describeMachine } from '../machine.ts';
-import { PERF_FLAGS, perf, record, requirePerf } from '../perf.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { PERF_FLAGS, runPerf, perfRecord, requirePerf } from '../perf.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePort, startServer } from '../server-process.ts';
-import { machineText, rate, table } from '../text.ts';
-import { AREAS, percentByArea, type Sampled, sampledIn } from './areas.ts';
+import { machineText, rateText, renderTable } from '../text.ts';
+import { CODE_AREAS, percentByArea, type SampledFunction, parsePerfReport } from './areas.ts';
 import type { ProfileOptions, Setup } from './options.ts';
 
 const SIZE = { keys: 100_000, connections: 50 };
@@ -20,7 +20,7 @@ const SIZE = { keys: 100_000, connections: 50 };
 interface Profiled {
   readonly name: string;
   readonly opsPerSec: number;
-  readonly sampled: readonly Sampled[];
+  readonly sampled: readonly SampledFunction[];
 }
 
 export async function benchProfile(options: ProfileOptions): Promise<void> {
@@ -36,7 +36,7 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
     for (const command of options.commands) {
       for (const pipeline of options.pipelines) {
         const row = { command, pipeline, clients: setup === 'one-node' ? setup : 'leader' } as const;
-        const name = `${rowName(row)}${setup === 'lone' ? ' lone' : ''}`;
+        const name = `${workloadName(row)}${setup === 'lone' ? ' lone' : ''}`;
         process.stderr.write(`${name}\n`);
         profiles.push({ name, ...(await profile(cluster, row, options, join(folder, 'perf.data'))) });
       }
@@ -49,7 +49,7 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
 }
 
 async function start(setup: Setup, folder: string): Promise<Cluster> {
-  if (setup !== 'lone') return startRing(await ringPrograms(folder, mainFileOf(), PERF_FLAGS));
+  if (setup !== 'lone') return startRing(await ringNodeCommands(folder, mainFileOf(), PERF_FLAGS));
   const port = await freePort();
   const args = [
     '--conditions=torc-src',
@@ -61,35 +61,39 @@ async function start(setup: Setup, folder: string): Promise<Cluster> {
     join(folder, 'data'),
   ];
   const server = await startServer({ file: process.execPath, args, ready: /^torc ready/m, port });
-  return { servers: [server], ports: [port], open: respLanes(false) };
+  return { servers: [server], ports: [port], open: respConnectionOpener(false) };
 }
 
 async function profile(
   cluster: Cluster,
-  row: Pick<ClusterRow, 'command' | 'pipeline' | 'clients'>,
+  row: Pick<ClusterWorkload, 'command' | 'pipeline' | 'clients'>,
   { seconds, warmSeconds }: ProfileOptions,
   file: string,
 ): Promise<Omit<Profiled, 'name'>> {
-  await runClusterLoad(await sharesOf(cluster, row.clients, SIZE), { ...row, seconds: warmSeconds });
-  const shares = await sharesOf(cluster, row.clients, SIZE);
+  await runClusterLoad(await openLoadConnections(cluster, row.clients, SIZE), { ...row, seconds: warmSeconds });
+  const shares = await openLoadConnections(cluster, row.clients, SIZE);
   const pids = cluster.servers.map(({ pid }) => pid);
   const [{ opsPerSec }] = await Promise.all([
     runClusterLoad(shares, { ...row, seconds }),
-    record({ pids, threads: 'all', perSecond: 2000, seconds, file }),
+    perfRecord({ pids, threads: 'all', perSecond: 2000, seconds, file }),
   ]);
-  return { opsPerSec, sampled: sampledIn(await perf('report', '-i', file, '--sort', 'dso,sym', '--stdio')) };
+  return { opsPerSec, sampled: parsePerfReport(await runPerf('report', '-i', file, '--sort', 'dso,sym', '--stdio')) };
 }
 
 function report(profiles: readonly Profiled[], functions: number): string {
   const shares = profiles.map(({ name, opsPerSec, sampled }) => {
     const percents = percentByArea(sampled);
-    return [name, rate(opsPerSec), ...AREAS.map((area) => percents[area].toFixed(0))];
+    return [name, rateText(opsPerSec), ...CODE_AREAS.map((area) => percents[area].toFixed(0))];
   });
   const lists = (functions === 0 ? [] : profiles).map(({ name, sampled }) =>
-    table(
+    renderTable(
       ['%', 'area', name],
       sampled.slice(0, functions).map((one) => [one.percent.toFixed(1), one.area, one.name.slice(0, 100)]),
     ),
   );
-  return ['Processor time of all nodes, in percent\n', table(['', 'a second', ...AREAS], shares), ...lists].join('\n');
+  return [
+    'Processor time of all nodes, in percent\n',
+    renderTable(['', 'a second', ...CODE_AREAS], shares),
+    ...lists,
+  ].join('\n');
 }

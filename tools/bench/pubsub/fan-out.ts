@@ -10,7 +10,7 @@ const CHANNEL = 'news';
 const CONFIRMATION_BYTES = commandBytes(['subscribe', CHANNEL]).length + ':1\r\n'.length;
 const STALL_MS = 10_000;
 
-export class FanOut implements Disposable {
+export class FanOutLoad implements Disposable {
   readonly #sockets: Socket[] = [];
   readonly #readBuffer = Buffer.alloc(256 * 1024);
   #subscribers = 0;
@@ -19,8 +19,8 @@ export class FanOut implements Disposable {
   #onComplete: () => void = () => {};
 
   /** Spreads the subscribers over `ports`. The publisher uses the first port. */
-  static async open(ports: readonly number[], subscribers: number): Promise<FanOut> {
-    const fanOut = new FanOut();
+  static async open(ports: readonly number[], subscribers: number): Promise<FanOutLoad> {
+    const fanOut = new FanOutLoad();
     await fanOut.#connect(ports[0] as number, () => {});
     for (let n = 0; n < subscribers; n += 1) await fanOut.#subscribe(ports[n % ports.length] as number);
     return fanOut;

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { list, number, whole } from '../arguments.ts';
+import { parseList, parseNumber, parseInteger } from '../arguments.ts';
 import { redisArguments, redisHelp, type RedisPrograms, redisPrograms } from '../redis-programs.ts';
 
 export interface PubSubBenchOptions {
@@ -42,11 +42,11 @@ export function parsePubSubOptions(args: readonly string[]): PubSubBenchOptions 
   });
   if (values.help) return undefined;
   return {
-    subscribers: whole('--subscribers', values.subscribers ?? '100', 1, 5000),
-    pipelines: list(values.pipelines ?? '1,16,100').map((depth) => whole('--pipelines', depth, 1, 10_000)),
-    messageBytes: whole('--bytes', values.bytes ?? '100', 0, 1024 * 1024),
-    rounds: whole('--rounds', values.rounds ?? '5', 1, 100),
-    seconds: number('--seconds', values.seconds ?? '1', 0.1, 600),
+    subscribers: parseInteger('--subscribers', values.subscribers ?? '100', 1, 5000),
+    pipelines: parseList(values.pipelines ?? '1,16,100').map((depth) => parseInteger('--pipelines', depth, 1, 10_000)),
+    messageBytes: parseInteger('--bytes', values.bytes ?? '100', 0, 1024 * 1024),
+    rounds: parseInteger('--rounds', values.rounds ?? '5', 1, 100),
+    seconds: parseNumber('--seconds', values.seconds ?? '1', 0.1, 600),
     programs: redisPrograms(values),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'pubsub.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),

@@ -1,11 +1,11 @@
 /** `npm run bench -- pubsub`: the rate at which messages reach many subscribers, beside Redis. */
 import { findServer } from '../redis-programs.ts';
 import { startContender } from '../resp/contenders.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type ServerProcess, startServer } from '../server-process.ts';
-import { ratioSpread, spreadOf } from '../spread.ts';
-import { FanOut } from './fan-out.ts';
+import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
+import { FanOutLoad } from './fan-out.ts';
 import type { PubSubBenchOptions } from './options.ts';
 
 const WARM_SECONDS = 3;
@@ -13,7 +13,7 @@ const WARM_SECONDS = 3;
 interface Contender {
   readonly name: string;
   readonly servers: readonly ServerProcess[];
-  readonly load: FanOut;
+  readonly load: FanOutLoad;
 }
 
 interface Measurement {
@@ -51,12 +51,12 @@ async function startAll({ dataFolder, programs, subscribers }: PubSubBenchOption
   const started = {
     redis: [await startContender({ ...shared, name: 'redis-off' })],
     torc: [await startContender({ ...shared, name: 'torc' })],
-    ring: await Promise.all((await ringPrograms(dataRoot, shared.torcMain)).map(startServer)),
+    ring: await Promise.all((await ringNodeCommands(dataRoot, shared.torcMain)).map(startServer)),
   };
   const contenders: Contender[] = [];
   for (const [name, servers] of Object.entries(started)) {
     const ports = servers.map(({ port }) => port);
-    contenders.push({ name, servers, load: await FanOut.open(ports, subscribers) });
+    contenders.push({ name, servers, load: await FanOutLoad.open(ports, subscribers) });
   }
   return contenders;
 }
@@ -76,8 +76,8 @@ async function measure(
 function summary(measurements: readonly Measurement[], name: string): string {
   const of = (who: string, field: 'perSecond' | 'cpuNs'): number[] =>
     measurements.filter((one) => one.name === who).map((one) => one[field]);
-  const { min, median, max } = ratioSpread(of(name, 'perSecond'), of('redis', 'perSecond'));
-  const rate = Math.round(spreadOf(of(name, 'perSecond')).median).toLocaleString('en-US');
-  const cpuNs = Math.round(spreadOf(of(name, 'cpuNs')).median);
+  const { min, median, max } = ratioMinMedianMax(of(name, 'perSecond'), of('redis', 'perSecond'));
+  const rate = Math.round(minMedianMaxOf(of(name, 'perSecond')).median).toLocaleString('en-US');
+  const cpuNs = Math.round(minMedianMaxOf(of(name, 'cpuNs')).median);
   return `${rate} per second, ${median.toFixed(2)} of Redis (${min.toFixed(2)} to ${max.toFixed(2)}); ${cpuNs} ns of CPU each`;
 }

@@ -1,8 +1,8 @@
 /** The options of `npm run bench -- queue`, and their help. */
 import { parseArgs } from 'node:util';
-import { list } from '../arguments.ts';
+import { parseList } from '../arguments.ts';
 import { redisArguments, redisHelp, type RedisPrograms, redisPrograms } from '../redis-programs.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface QueueBenchOptions extends RunOptions {
   readonly rows: readonly string[];
@@ -34,10 +34,13 @@ ${redisHelp}
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseQueueOptions(args: readonly string[]): QueueBenchOptions | undefined {
-  const { values } = parseArgs({ args: [...args], options: { ...runArguments, ...redisArguments, rows: text } });
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ...runArguments, ...redisArguments, rows: STRING_OPTION },
+  });
   if (values.help) return undefined;
   const base = values.quick ? quick : full;
-  const rows = values.rows === undefined ? ROWS : list(values.rows);
+  const rows = values.rows === undefined ? ROWS : parseList(values.rows);
   const unknown = rows.find((row) => !ROWS.includes(row));
   if (unknown !== undefined) throw new Error(`--rows: there is no row ${unknown}; see --help`);
   return { ...runOptions('queue', values, base), rows, warmSeconds: base.warmSeconds, programs: redisPrograms(values) };

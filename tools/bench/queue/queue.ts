@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import type { Cluster } from '../cluster/contenders/contender.ts';
 import {
-  alternate,
+  runAlternatingRounds,
   type Measurement,
-  measureOn,
+  measureWithCpuTime,
   startReplicatedPair,
   startStandalonePair,
   stopPair,
@@ -34,12 +34,12 @@ export async function benchQueue(options: QueueBenchOptions): Promise<void> {
       : startStandalonePair(folder, options.programs));
     const torcPort = await followerPort(pair.torc);
     const measure = (cluster: Cluster, seconds = options.seconds): Promise<Measurement> =>
-      measureOn(cluster, () =>
+      measureWithCpuTime(cluster, () =>
         runJobs(bullMq, cluster === pair.torc ? torcPort : (cluster.ports[0] as number), seconds),
       );
     await measure(pair.torc, options.warmSeconds);
     await measure(pair.redis);
-    const measured = await alternate(pair, options.rounds, (cluster) => measure(cluster));
+    const measured = await runAlternatingRounds(pair, options.rounds, (cluster) => measure(cluster));
     console.log(`${name}: ${summaryOf(measured)}; the aim is ${AIM}`);
     rows.push({ setup: name, ...measured });
     await stopPair(pair);

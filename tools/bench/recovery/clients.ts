@@ -1,9 +1,9 @@
 /** The clients of `bench recovery`. Each call opens its own connections, because nodes are killed between calls. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { partitionOf, positionOf } from '@torc/base/position';
+import { partitionOf, ringPositionOf } from '@torc/base/position';
 import { Redis } from 'ioredis';
-import { nameOf } from '../cluster/lane.ts';
+import { keyNameOf } from '../cluster/load-connection.ts';
 
 const PIPELINE = 100;
 const TRIES = 10;
@@ -11,7 +11,7 @@ const RETRY_MS = 10;
 /** Base-2 logarithm of the default number of partitions in a ring. */
 const PARTITION_BITS = 8;
 
-export interface Keys {
+export interface KeySetOptions {
   readonly count: number;
   readonly valueBytes: number;
 }
@@ -25,12 +25,12 @@ function connect(port: number): Redis {
 /** Writes random values to the keys, and returns whether all writes succeeded. */
 async function set(client: Redis, keys: readonly number[], valueBytes: number): Promise<boolean> {
   const pipeline = client.pipeline();
-  for (const key of keys) pipeline.set(nameOf(key), randomBytes(valueBytes));
+  for (const key of keys) pipeline.set(keyNameOf(key), randomBytes(valueBytes));
   return (await pipeline.exec())?.every(([error]) => error === null) ?? false;
 }
 
 /** Writes random keys through every node, until that node is killed. */
-export async function writeUntilKilled(ports: readonly number[], { count, valueBytes }: Keys): Promise<void> {
+export async function writeUntilKilled(ports: readonly number[], { count, valueBytes }: KeySetOptions): Promise<void> {
   const write = async (client: Redis): Promise<void> => {
     const draw = (): number[] => Array.from({ length: PIPELINE }, () => randomInt(count));
     while (client.status !== 'end') await set(client, draw(), valueBytes);
@@ -39,7 +39,7 @@ export async function writeUntilKilled(ports: readonly number[], { count, valueB
 }
 
 /** Writes every hundredth key once. The writes are spread over the nodes at `ports`. */
-export async function writeOnePercent(ports: readonly number[], { count, valueBytes }: Keys): Promise<void> {
+export async function writeOnePercent(ports: readonly number[], { count, valueBytes }: KeySetOptions): Promise<void> {
   const left = Array.from({ length: Math.ceil(count / 100) }, (_, n) => 100 * n);
   const write = async (client: Redis): Promise<void> => {
     while (left.length > 0) {
@@ -56,11 +56,11 @@ export async function writeOnePercent(ports: readonly number[], { count, valueBy
 /**
  * Reads one key of every partition at consistency level `strict`. Resolves when all those reads have returned a value.
  */
-export async function readEveryPartition(port: number, { count }: Keys): Promise<void> {
+export async function readEveryPartition(port: number, { count }: KeySetOptions): Promise<void> {
   const byPartition = new Map<number, string>();
   for (let key = 0; key < count && byPartition.size < 2 ** PARTITION_BITS; key += 1) {
-    const name = nameOf(key);
-    byPartition.set(partitionOf(positionOf(Buffer.from(name), 0, name.length), PARTITION_BITS), name);
+    const name = keyNameOf(key);
+    byPartition.set(partitionOf(ringPositionOf(Buffer.from(name), 0, name.length), PARTITION_BITS), name);
   }
   const client = connect(port);
   await client.call('TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict');

@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { chosen, number, whole } from '../arguments.ts';
-import { text } from '../run-options.ts';
+import { parseChoices, parseNumber, parseInteger } from '../arguments.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
 const PARTS = ['fill', 'crash', 'return'] as const;
 
@@ -41,19 +41,32 @@ all replicas.
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseRecoveryOptions(args: readonly string[]): RecoveryOptions | undefined {
-  const sizes = { megabytes: text, 'value-bytes': text, rewrites: text, rounds: text };
+  const sizes = {
+    megabytes: STRING_OPTION,
+    'value-bytes': STRING_OPTION,
+    rewrites: STRING_OPTION,
+    rounds: STRING_OPTION,
+  };
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
     args: [...args],
-    options: { ...sizes, only: text, torc: text, json: text, dir: text, keep: flag, help: flag },
+    options: {
+      ...sizes,
+      only: STRING_OPTION,
+      torc: STRING_OPTION,
+      json: STRING_OPTION,
+      dir: STRING_OPTION,
+      keep: flag,
+      help: flag,
+    },
   });
   if (values.help) return undefined;
   return {
-    parts: chosen('--only', values.only, PARTS),
-    megabytes: number('--megabytes', values.megabytes ?? '3000', 30, 1_000_000),
-    valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 16, 10_000),
-    rewrites: whole('--rewrites', values.rewrites ?? '4', 1, 1000),
-    rounds: whole('--rounds', values.rounds ?? '3', 1, 100),
+    parts: parseChoices('--only', values.only, PARTS),
+    megabytes: parseNumber('--megabytes', values.megabytes ?? '3000', 30, 1_000_000),
+    valueBytes: parseInteger('--value-bytes', values['value-bytes'] ?? '1000', 16, 10_000),
+    rewrites: parseInteger('--rewrites', values.rewrites ?? '4', 1, 1000),
+    rounds: parseInteger('--rounds', values.rounds ?? '3', 1, 100),
     torcMain: resolve(values.torc ?? join(root, 'packages', 'cli', 'dist', 'main.js')),
     keeps: values.keep,
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'recovery.json')),

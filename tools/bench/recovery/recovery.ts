@@ -8,12 +8,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { fillRing } from '../grow/clients.ts';
 import { describeMachine } from '../machine.ts';
-import { NODE_NAMES, ringPrograms } from '../ring.ts';
+import { NODE_NAMES, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type Program, type ServerProcess, startServer } from '../server-process.ts';
-import { ratioSpread, spreadOf } from '../spread.ts';
-import { machineText, ratio, spread, table } from '../text.ts';
-import { type Keys, readEveryPartition, writeOnePercent, writeUntilKilled } from './clients.ts';
+import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
+import { machineText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
+import { type KeySetOptions, readEveryPartition, writeOnePercent, writeUntilKilled } from './clients.ts';
 import type { RecoveryOptions } from './options.ts';
 
 const SMALL_MEGABYTES = 30;
@@ -46,13 +46,13 @@ interface Return {
 }
 
 class Ring {
-  readonly keys: Keys;
+  readonly keys: KeySetOptions;
   readonly #main: string;
   readonly #folder: string;
   readonly #programs: readonly Program[];
   servers: ServerProcess[] = [];
 
-  private constructor(main: string, folder: string, programs: readonly Program[], keys: Keys) {
+  private constructor(main: string, folder: string, programs: readonly Program[], keys: KeySetOptions) {
     this.#main = main;
     this.#folder = folder;
     this.#programs = programs.map((program) => ({ ...program, readyLimitMs: READY_MS }));
@@ -63,7 +63,7 @@ class Ring {
   static async filled(parent: string, megabytes: number, { torcMain, valueBytes }: RecoveryOptions): Promise<Ring> {
     const count = Math.ceil((megabytes * 1e6) / (valueBytes + ENTRY_BYTES));
     const folder = join(parent, `recovery-${count}-${valueBytes}`);
-    const ring = new Ring(torcMain, folder, await ringPrograms(folder, torcMain), { count, valueBytes });
+    const ring = new Ring(torcMain, folder, await ringNodeCommands(folder, torcMain), { count, valueBytes });
     const doneFile = join(folder, 'filled');
     if (existsSync(doneFile)) return ring;
     process.stderr.write(`filling a ring with ${count} keys\n`);
@@ -181,10 +181,10 @@ function readBytesOf(servers: readonly ServerProcess[]): number {
 function crashReport({ small, large }: Crashes, { megabytes }: RecoveryOptions): string[] {
   const row = (size: number, crashes: readonly Crash[]): string[] => [
     `${size} MB`,
-    spread(spreadOf(crashes.map(({ readyMs }) => readyMs)), seconds),
-    spread(spreadOf(crashes.map(({ servedMs }) => servedMs)), seconds),
-    spread(spreadOf(crashes.map(({ cpuMs }) => cpuMs)), seconds),
-    spread(spreadOf(crashes.map(({ readBytes }) => readBytes / NODE_NAMES.length)), megabytesOf),
+    minMedianMaxText(minMedianMaxOf(crashes.map(({ readyMs }) => readyMs)), seconds),
+    minMedianMaxText(minMedianMaxOf(crashes.map(({ servedMs }) => servedMs)), seconds),
+    minMedianMaxText(minMedianMaxOf(crashes.map(({ cpuMs }) => cpuMs)), seconds),
+    minMedianMaxText(minMedianMaxOf(crashes.map(({ readBytes }) => readBytes / NODE_NAMES.length)), megabytesOf),
   ];
   const times = (crashes: readonly Crash[]): number[] => crashes.map(({ servedMs }) => servedMs);
   const heading = [
@@ -196,8 +196,8 @@ function crashReport({ small, large }: Crashes, { megabytes }: RecoveryOptions):
   ];
   return [
     'All nodes are killed under load, and started again\n',
-    table(heading, [row(SMALL_MEGABYTES, small), row(megabytes, large)]),
-    `Time until strict serves all, large over small: ${spread(ratioSpread(times(large), times(small)), ratio)}; aim: 2\n`,
+    renderTable(heading, [row(SMALL_MEGABYTES, small), row(megabytes, large)]),
+    `Time until strict serves all, large over small: ${minMedianMaxText(ratioMinMedianMax(times(large), times(small)), ratioText)}; aim: 2\n`,
   ];
 }
 
@@ -209,7 +209,7 @@ function returnReport(returned: Return, { megabytes, rewrites }: RecoveryOptions
   ];
   return [
     `A node returns after 1 % of the keys were written ${rewrites} times, and catches up in ${seconds(returned.tookMs)} s\n`,
-    table(
+    renderTable(
       ['read by', 'MB', '% of the data; aim: 10'],
       [
         row('the leaders together', returned.leadersReadBytes),

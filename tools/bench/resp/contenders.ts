@@ -8,7 +8,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeCertificates } from '../certificates.ts';
-import type { Product, RedisPrograms } from '../redis-programs.ts';
+import type { RedisProduct, RedisPrograms } from '../redis-programs.ts';
 import { freePort, startServer, type ServerProcess } from '../server-process.ts';
 
 export const contenderNames = [
@@ -25,7 +25,7 @@ export const contenderNames = [
 
 export type ContenderName = (typeof contenderNames)[number];
 
-export const contenderMeaning: Readonly<Record<ContenderName, string>> = {
+export const contenderDescriptions: Readonly<Record<ContenderName, string>> = {
   'redis-everysec': 'redis-server, appendonly yes, appendfsync everysec',
   'redis-off': 'redis-server, appendonly no: memory only',
   'redis-always': 'redis-server, appendonly yes, appendfsync always: as durable as Torc',
@@ -78,7 +78,7 @@ export interface StartOptions {
 }
 
 /** Returns whether the server is Redis or Valkey, or `undefined` for Torc and the baseline server. */
-export function productOf(name: ContenderName): Product | undefined {
+export function productOf(name: ContenderName): RedisProduct | undefined {
   return (['redis', 'valkey'] as const).find((product) => name.startsWith(product));
 }
 
@@ -89,7 +89,7 @@ export async function startContender(options: StartOptions): Promise<ServerProce
   if (name === 'torc') return startTorc(options.torcMain, folder);
   if (name === 'floor') return startFloor(valueBytes);
   if (name === 'torc-tls') return withTls(folder, (flags) => startTorc(options.torcMain, folder, flags));
-  const file = options.programs[productOf(name) as Product];
+  const file = options.programs[productOf(name) as RedisProduct];
   if (name === 'redis-always-tls') return withTls(folder, (flags) => startRedis(file, 'always', folder, flags));
   return startRedis(file, name.slice(name.indexOf('-') + 1), folder);
 }

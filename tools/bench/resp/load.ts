@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { type BenchmarkLoad, type BenchmarkResult, runRedisBenchmark } from '../redis-benchmark.ts';
 import type { ServerProcess } from '../server-process.ts';
 
-export interface Measured extends BenchmarkResult {
+export interface Measurement extends BenchmarkResult {
   /**
    * The server's CPU time per operation, summed over all threads. On a busy machine, this is a more reliable metric
    * than throughput.
@@ -18,7 +18,7 @@ export interface Measured extends BenchmarkResult {
 const runLimitMs = 120_000;
 const fillBatch = 500;
 
-export async function runLoad(program: string, server: ServerProcess, load: BenchmarkLoad): Promise<Measured> {
+export async function runLoad(program: string, server: ServerProcess, load: BenchmarkLoad): Promise<Measurement> {
   const { tls } = server;
   const flags = tls === undefined ? [] : ['--tls', '--cacert', tls.caFile];
   const beforeMs = server.cpuMs();
@@ -27,7 +27,7 @@ export async function runLoad(program: string, server: ServerProcess, load: Benc
 }
 
 /** Sets every key that redis-benchmark may request, and checks the result by reading the first and the last key. */
-export async function fill(port: number, keys: number, valueBytes: number): Promise<void> {
+export async function preloadKeys(port: number, keys: number, valueBytes: number): Promise<void> {
   const value = 'x'.repeat(valueBytes);
   for (let first = 0; first < keys; first += fillBatch) {
     const names = Array.from({ length: Math.min(fillBatch, keys - first) }, (_, index) => keyName(first + index));

@@ -2,11 +2,11 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { chosen, list, whole } from '../arguments.ts';
+import { parseChoices, parseList, parseInteger } from '../arguments.ts';
 import { commandNames, type CommandName } from './rounds.ts';
-import { contenderMeaning, contenderNames, type ContenderName } from './contenders.ts';
+import { contenderDescriptions, contenderNames, type ContenderName } from './contenders.ts';
 import { redisArguments, redisHelp, type RedisPrograms, redisPrograms } from '../redis-programs.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 /**
  * The options of the RESP benchmark. The request count of each measurement is chosen so that it lasts about `seconds`.
@@ -43,7 +43,7 @@ ${redisHelp}
   --help            this
 
 Servers:
-${contenderNames.map((name) => `  ${name.padEnd(17)} ${contenderMeaning[name]}`).join('\n')}
+${contenderNames.map((name) => `  ${name.padEnd(17)} ${contenderDescriptions[name]}`).join('\n')}
 `;
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
@@ -53,20 +53,20 @@ export function parseRespOptions(args: readonly string[]): RespOptions | undefin
     options: {
       ...runArguments,
       ...redisArguments,
-      sizes: text,
-      pipelines: text,
-      commands: text,
-      servers: text,
-      torc: text,
+      sizes: STRING_OPTION,
+      pipelines: STRING_OPTION,
+      commands: STRING_OPTION,
+      servers: STRING_OPTION,
+      torc: STRING_OPTION,
     },
   });
   if (values.help) return undefined;
   return {
     ...runOptions('resp', values, values.quick ? quick : full),
-    sizes: list(values.sizes ?? '100').map((item) => whole('--sizes', item, 1, 1024 * 1024)),
-    pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 10_000)),
-    commands: chosen('--commands', values.commands?.toUpperCase(), commandNames),
-    servers: chosen('--servers', values.servers, contenderNames),
+    sizes: parseList(values.sizes ?? '100').map((item) => parseInteger('--sizes', item, 1, 1024 * 1024)),
+    pipelines: parseList(values.pipelines ?? '1,16,100').map((item) => parseInteger('--pipelines', item, 1, 10_000)),
+    commands: parseChoices('--commands', values.commands?.toUpperCase(), commandNames),
+    servers: parseChoices('--servers', values.servers, contenderNames),
     programs: redisPrograms(values),
     torcMain: resolve(values.torc ?? join(root, 'packages', 'cli', 'src', 'main.ts')),
   };

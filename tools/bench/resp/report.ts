@@ -1,10 +1,10 @@
 /** Formats the report of the RESP benchmark: throughput, ratios, targets and the machine. */
 import type { ContenderName } from './contenders.ts';
 import type { Machine } from '../machine.ts';
-import { comparedWith, type AimVerdict, type RowSummary } from './summary.ts';
-import { aimTable, machineText, rate, ratio, spread, table } from '../text.ts';
+import { comparedServers, type TargetResult, type WorkloadSummary } from './summary.ts';
+import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
 
-export interface Heading {
+export interface ReportHeader {
   readonly connections: number;
   readonly keys: number;
   readonly rounds: number;
@@ -14,48 +14,51 @@ export interface Heading {
   readonly software: readonly string[];
 }
 
-export function report(
-  heading: Heading,
+export function respReport(
+  heading: ReportHeader,
   machine: Machine,
-  rows: readonly RowSummary[],
-  verdicts: readonly AimVerdict[],
+  rows: readonly WorkloadSummary[],
+  verdicts: readonly TargetResult[],
 ): string {
   const { connections, keys, rounds, seconds } = heading;
-  const compared = comparedWith.filter((name) => rows.some((row) => row.torcOver[name] !== undefined));
+  const compared = comparedServers.filter((name) => rows.some((row) => row.torcOver[name] !== undefined));
   const parts = [
     `One node over RESP: ${connections} connections, ${keys} keys, ${rounds} rounds of ${seconds} s each\n`,
     'Operations a second: median (least - most of the rounds)\n',
-    table(
+    renderTable(
       ['row', ...heading.servers],
-      rows.map((row) => [rowName(row), ...heading.servers.map((name) => spread(row.opsPerSec[name], rate))]),
+      rows.map((row) => [
+        rowName(row),
+        ...heading.servers.map((name) => minMedianMaxText(row.opsPerSec[name], rateText)),
+      ]),
     ),
   ];
   parts.push(
     '\nThe servers’ own processor time for an operation, in us: median (least - most)\n',
-    table(
+    renderTable(
       ['row', ...heading.servers, 'redis-always / torc'],
       rows.map((row) => [
         rowName(row),
-        ...heading.servers.map((name) => spread(row.cpuUsPerOp[name], ratio)),
-        spread(row.lessCpuThanRedis, ratio),
+        ...heading.servers.map((name) => minMedianMaxText(row.cpuUsPerOp[name], ratioText)),
+        minMedianMaxText(row.lessCpuThanRedis, ratioText),
       ]),
     ),
   );
   if (compared.length > 0) {
     parts.push(
       '\nRatios, one a round: median (least - most)\n',
-      table(
+      renderTable(
         ['row', ...compared.map((name) => `torc / ${name}`)],
-        rows.map((row) => [rowName(row), ...compared.map((name) => spread(row.torcOver[name], ratio))]),
+        rows.map((row) => [rowName(row), ...compared.map((name) => minMedianMaxText(row.torcOver[name], ratioText))]),
       ),
     );
   }
-  if (verdicts.length > 0) parts.push('\nAims\n', aimTable(verdicts));
+  if (verdicts.length > 0) parts.push('\nAims\n', targetTable(verdicts));
   const software = [`${machine.runtime} for Torc and the floor`, ...heading.software].join(', ');
   parts.push(`\n${machineText(machine, software)}`);
   return parts.join('');
 }
 
-function rowName({ name, valueBytes }: RowSummary): string {
+function rowName({ name, valueBytes }: WorkloadSummary): string {
   return `${name}, ${valueBytes} B`;
 }

@@ -3,15 +3,15 @@
  * one run on one machine. The table goes to stdout, progress to stderr, and every round's measurements to a JSON file.
  */
 import { join } from 'node:path';
-import { aimedAt } from './aims.ts';
+import { targetConditions } from './targets.ts';
 import { type ContenderName, productOf } from './contenders.ts';
 import { describeMachine } from '../machine.ts';
 import { findServer } from '../redis-programs.ts';
-import { report } from './report.ts';
+import { respReport } from './report.ts';
 import type { RespOptions } from './options.ts';
-import { measureRows, type RowResult } from './rounds.ts';
+import { measureWorkloads, type WorkloadResult } from './rounds.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { judge, summarise } from './summary.ts';
+import { checkTargets, summarise } from './summary.ts';
 
 const keys = 100_000;
 
@@ -20,14 +20,14 @@ export async function benchResp(options: RespOptions): Promise<void> {
   const say = (line: string): void => void process.stderr.write(`${line}\n`);
   const machine = describeMachine(dataRoot, options.programs.redis);
   const { rounds, seconds } = options;
-  const plan = { ...options, ...findContenders(options), keys, connections: aimedAt.connections, say };
-  const results: RowResult[] = [];
+  const plan = { ...options, ...findContenders(options), keys, connections: targetConditions.connections, say };
+  const results: WorkloadResult[] = [];
   for (const valueBytes of options.sizes) {
-    results.push(...(await measureRows({ ...plan, dataRoot: join(dataRoot, String(valueBytes)) }, valueBytes)));
+    results.push(...(await measureWorkloads({ ...plan, dataRoot: join(dataRoot, String(valueBytes)) }, valueBytes)));
   }
   const rows = summarise(results);
-  const verdicts = judge(rows);
-  process.stdout.write(report(plan, machine, rows, verdicts));
+  const verdicts = checkTargets(rows);
+  process.stdout.write(respReport(plan, machine, rows, verdicts));
   const content = {
     bench: 'resp',
     machine,
@@ -35,7 +35,7 @@ export async function benchResp(options: RespOptions): Promise<void> {
     rounds,
     seconds,
     keys,
-    connections: aimedAt.connections,
+    connections: targetConditions.connections,
     rows,
     aims: verdicts,
     measurements: results,

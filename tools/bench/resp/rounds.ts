@@ -5,7 +5,7 @@
  */
 import { progressText } from '../../progress.ts';
 import { roundOrder, startContender, type ContenderName } from './contenders.ts';
-import { fill, runLoad, type Measured } from './load.ts';
+import { preloadKeys, runLoad, type Measurement } from './load.ts';
 import type { RedisPrograms } from '../redis-programs.ts';
 import type { ServerProcess } from '../server-process.ts';
 
@@ -13,18 +13,18 @@ export const commandNames = ['SET', 'GET'] as const;
 
 export type CommandName = (typeof commandNames)[number];
 
-export interface Row {
+export interface Workload {
   readonly command: CommandName;
   readonly pipeline: number;
   readonly valueBytes: number;
 }
 
 /** The measurements of one workload: for each server, one per round, in round order. */
-export interface RowResult extends Row {
-  readonly servers: Readonly<Partial<Record<ContenderName, readonly Measured[]>>>;
+export interface WorkloadResult extends Workload {
+  readonly servers: Readonly<Partial<Record<ContenderName, readonly Measurement[]>>>;
 }
 
-export interface Plan {
+export interface BenchPlan {
   readonly rounds: number;
   readonly seconds: number;
   readonly pipelines: readonly number[];
@@ -42,14 +42,14 @@ interface Running {
   readonly name: ContenderName;
   readonly server: ServerProcess;
   /** The last throughput of each workload, used to choose the request count of its next measurement. */
-  readonly lastRate: Map<Row, number>;
+  readonly lastRate: Map<Workload, number>;
 }
 
 const warmUpRequests = { 1: 20_000, more: 100_000 };
 
-export async function measureRows(plan: Plan, valueBytes: number): Promise<readonly RowResult[]> {
+export async function measureWorkloads(plan: BenchPlan, valueBytes: number): Promise<readonly WorkloadResult[]> {
   const rows = plan.commands.flatMap((command) =>
-    plan.pipelines.map((pipeline): Row => ({ command, pipeline, valueBytes })),
+    plan.pipelines.map((pipeline): Workload => ({ command, pipeline, valueBytes })),
   );
   const running: Running[] = [];
   try {
@@ -68,9 +68,9 @@ export async function measureRows(plan: Plan, valueBytes: number): Promise<reado
  * Writes every key and runs every workload twice, to warm up the JIT compiler and to get a first estimate of the
  * throughput.
  */
-async function warmUp(plan: Plan, one: Running, rows: readonly Row[]): Promise<void> {
+async function warmUp(plan: BenchPlan, one: Running, rows: readonly Workload[]): Promise<void> {
   plan.say(`warm-up: ${one.name}`);
-  await fill(one.server.port, plan.keys, rows[0]?.valueBytes ?? 0);
+  await preloadKeys(one.server.port, plan.keys, rows[0]?.valueBytes ?? 0);
   for (const row of rows) {
     const requests = row.pipeline === 1 ? warmUpRequests[1] : warmUpRequests.more;
     const first = await runLoad(plan.programs.benchmark, one.server, {
@@ -84,8 +84,12 @@ async function warmUp(plan: Plan, one: Running, rows: readonly Row[]): Promise<v
   }
 }
 
-async function measure(plan: Plan, running: readonly Running[], rows: readonly Row[]): Promise<readonly RowResult[]> {
-  const results = rows.map((row) => ({ row, servers: {} as Partial<Record<ContenderName, Measured[]>> }));
+async function measure(
+  plan: BenchPlan,
+  running: readonly Running[],
+  rows: readonly Workload[],
+): Promise<readonly WorkloadResult[]> {
+  const results = rows.map((row) => ({ row, servers: {} as Partial<Record<ContenderName, Measurement[]>> }));
   const beganMs = performance.now();
   let done = 0;
   for (let round = 0; round < plan.rounds; round++) {
@@ -107,12 +111,12 @@ async function measure(plan: Plan, running: readonly Running[], rows: readonly R
   return results.map(({ row, servers }) => ({ ...row, servers }));
 }
 
-function ordered(running: readonly Running[], command: Row['command'], round: number): readonly Running[] {
+function ordered(running: readonly Running[], command: Workload['command'], round: number): readonly Running[] {
   const order = roundOrder[command].flatMap((name) => running.filter((one) => one.name === name));
   return round % 2 === 0 ? order : order.toReversed();
 }
 
-async function measureOne(plan: Plan, one: Running, row: Row): Promise<Measured> {
+async function measureOne(plan: BenchPlan, one: Running, row: Workload): Promise<Measurement> {
   const pipelines = plan.connections * row.pipeline;
   const wanted = (one.lastRate.get(row) ?? 0) * plan.seconds;
   const requests = Math.max(4, Math.ceil(wanted / pipelines)) * pipelines;

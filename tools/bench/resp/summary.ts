@@ -1,34 +1,34 @@
 /** Summarizes the rounds: medians and ranges, per-round ratios, and which targets were met. */
-import { aims, aimedAt, type Aim } from './aims.ts';
+import { performanceTargets, targetConditions, type PerformanceTarget } from './targets.ts';
 import type { ContenderName } from './contenders.ts';
-import type { RowResult } from './rounds.ts';
-import { ratioSpread, spreadOf, type Spread } from '../spread.ts';
+import type { WorkloadResult } from './rounds.ts';
+import { ratioMinMedianMax, minMedianMaxOf, type MinMedianMax } from '../statistics.ts';
 
-export interface RowSummary {
+export interface WorkloadSummary {
   readonly name: string;
   readonly command: 'SET' | 'GET';
   readonly pipeline: number;
   readonly valueBytes: number;
-  readonly opsPerSec: Readonly<Partial<Record<ContenderName, Spread>>>;
+  readonly opsPerSec: Readonly<Partial<Record<ContenderName, MinMedianMax>>>;
   /** The servers' own processor time for an operation. */
-  readonly cpuUsPerOp: Readonly<Partial<Record<ContenderName, Spread>>>;
+  readonly cpuUsPerOp: Readonly<Partial<Record<ContenderName, MinMedianMax>>>;
   /**
    * The CPU time per operation of Redis with `appendfsync always`, divided by Torc's. A value above 1 means that Torc
    * uses less.
    */
-  readonly lessCpuThanRedis: Spread | undefined;
+  readonly lessCpuThanRedis: MinMedianMax | undefined;
   /** Torc's throughput divided by each contender's. Absent if either was not measured. */
-  readonly torcOver: Readonly<Partial<Record<ContenderName, Spread>>>;
+  readonly torcOver: Readonly<Partial<Record<ContenderName, MinMedianMax>>>;
 }
 
-export interface AimVerdict extends Aim {
+export interface TargetResult extends PerformanceTarget {
   readonly row: string;
-  readonly ratio: Spread;
+  readonly ratio: MinMedianMax;
   readonly met: boolean;
 }
 
 /** The servers for which the report always shows Torc's throughput ratio. */
-export const comparedWith: readonly ContenderName[] = [
+export const comparedServers: readonly ContenderName[] = [
   'redis-always',
   'redis-off',
   'valkey-always',
@@ -37,31 +37,31 @@ export const comparedWith: readonly ContenderName[] = [
   'torc-tls',
 ];
 
-export function summarise(results: readonly RowResult[]): readonly RowSummary[] {
+export function summarise(results: readonly WorkloadResult[]): readonly WorkloadSummary[] {
   return results.map((result) => ({
     name: `${result.command} P${result.pipeline}`,
     command: result.command,
     pipeline: result.pipeline,
     valueBytes: result.valueBytes,
-    opsPerSec: mapServers(result, (name) => spreadOf(rates(result, name))),
+    opsPerSec: mapServers(result, (name) => minMedianMaxOf(rates(result, name))),
     cpuUsPerOp: mapServers(result, (name) =>
-      spreadOf((result.servers[name] ?? []).map(({ cpuUsPerOp }) => cpuUsPerOp)),
+      minMedianMaxOf((result.servers[name] ?? []).map(({ cpuUsPerOp }) => cpuUsPerOp)),
     ),
     torcOver: mapServers(result, (name) =>
       name === 'torc' || result.servers.torc === undefined
         ? undefined
-        : ratioSpread(rates(result, 'torc'), rates(result, name)),
+        : ratioMinMedianMax(rates(result, 'torc'), rates(result, name)),
     ),
     lessCpuThanRedis: lessCpu(result),
   }));
 }
 
 /** Checks the targets. They apply only to workloads with the standard value size. */
-export function judge(rows: readonly RowSummary[]): readonly AimVerdict[] {
-  return aims.flatMap((aim) => {
+export function checkTargets(rows: readonly WorkloadSummary[]): readonly TargetResult[] {
+  return performanceTargets.flatMap((aim) => {
     const row = rows.find(
       ({ command, pipeline, valueBytes }) =>
-        command === aim.command && pipeline === aim.pipeline && valueBytes === aimedAt.valueBytes,
+        command === aim.command && pipeline === aim.pipeline && valueBytes === targetConditions.valueBytes,
     );
     const ratio = row?.torcOver[aim.against];
     if (row === undefined || ratio === undefined) return [];
@@ -69,20 +69,20 @@ export function judge(rows: readonly RowSummary[]): readonly AimVerdict[] {
   });
 }
 
-function rates(result: RowResult, name: ContenderName): readonly number[] {
+function rates(result: WorkloadResult, name: ContenderName): readonly number[] {
   return (result.servers[name] ?? []).map(({ opsPerSec }) => opsPerSec);
 }
 
-function lessCpu({ servers }: RowResult): Spread | undefined {
+function lessCpu({ servers }: WorkloadResult): MinMedianMax | undefined {
   const redis = servers['redis-always']?.map(({ cpuUsPerOp }) => cpuUsPerOp);
   const torc = servers.torc?.map(({ cpuUsPerOp }) => cpuUsPerOp);
-  return redis === undefined || torc === undefined || torc.includes(0) ? undefined : ratioSpread(redis, torc);
+  return redis === undefined || torc === undefined || torc.includes(0) ? undefined : ratioMinMedianMax(redis, torc);
 }
 
 function mapServers(
-  result: RowResult,
-  value: (name: ContenderName) => Spread | undefined,
-): Partial<Record<ContenderName, Spread>> {
+  result: WorkloadResult,
+  value: (name: ContenderName) => MinMedianMax | undefined,
+): Partial<Record<ContenderName, MinMedianMax>> {
   const entries = (Object.keys(result.servers) as ContenderName[]).map((name) => [name, value(name)] as const);
   return Object.fromEntries(entries.filter(([, spread]) => spread !== undefined));
 }

@@ -2,10 +2,10 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { whole } from '../arguments.ts';
-import { text } from '../run-options.ts';
+import { parseInteger } from '../arguments.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
-export interface ReturnOptions {
+export interface CatchUpBenchOptions {
   readonly keys: number;
   readonly missed: number;
   readonly rate: number;
@@ -13,7 +13,7 @@ export interface ReturnOptions {
   readonly dataFolder: string;
 }
 
-export const returnHelp = `npm run bench -- return [options]
+export const catchUpHelp = `npm run bench -- return [options]
 
 Three nodes are filled with keys. One is killed, misses writes, and is started again. How long does it take until it has
 everything, and how long do the clients of the other two wait meanwhile? In the end torc verify compares all replicas.
@@ -27,16 +27,23 @@ everything, and how long do the clients of the other two wait meanwhile? In the 
 `;
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
-export function parseReturnOptions(args: readonly string[]): ReturnOptions | undefined {
+export function parseCatchUpOptions(args: readonly string[]): CatchUpBenchOptions | undefined {
   const { values } = parseArgs({
     args: [...args],
-    options: { keys: text, missed: text, rate: text, json: text, dir: text, help: { type: 'boolean', default: false } },
+    options: {
+      keys: STRING_OPTION,
+      missed: STRING_OPTION,
+      rate: STRING_OPTION,
+      json: STRING_OPTION,
+      dir: STRING_OPTION,
+      help: { type: 'boolean', default: false },
+    },
   });
   if (values.help) return undefined;
   return {
-    keys: whole('--keys', values.keys ?? '1000000', 1000, 10_000_000),
-    missed: whole('--missed', values.missed ?? '100000', 1, 10_000_000),
-    rate: whole('--rate', values.rate ?? '1000', 100, 1_000_000),
+    keys: parseInteger('--keys', values.keys ?? '1000000', 1000, 10_000_000),
+    missed: parseInteger('--missed', values.missed ?? '100000', 1, 10_000_000),
+    rate: parseInteger('--rate', values.rate ?? '1000', 100, 1_000_000),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'return.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

@@ -5,14 +5,14 @@ import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { startRing } from '../cluster/contenders/torc.ts';
-import { type LoadResult, type LoadTarget, runClusterLoad, sharesOf, VALUE_BYTES } from '../cluster/load.ts';
+import { type LoadResult, type LoadTarget, runClusterLoad, openLoadConnections, VALUE_BYTES } from '../cluster/load.ts';
 import { describeMachine } from '../machine.ts';
-import { mainFileOf, ringPrograms } from '../ring.ts';
+import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { type Program, startServer } from '../server-process.ts';
-import { spreadOf } from '../spread.ts';
-import { machineText, table } from '../text.ts';
-import type { ReturnOptions } from './options.ts';
+import { minMedianMaxOf } from '../statistics.ts';
+import { machineText, renderTable } from '../text.ts';
+import type { CatchUpBenchOptions } from './options.ts';
 
 const SLICE_SECONDS = 1;
 const CALM_SLICES = 10;
@@ -27,10 +27,10 @@ const TOOL_START_MS = 2000;
  */
 const BUSY_KEYS = 1000;
 
-export async function benchReturn(options: ReturnOptions): Promise<void> {
+export async function benchCatchUp(options: CatchUpBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const programs = await ringPrograms(dataRoot, mainFileOf());
+  const programs = await ringNodeCommands(dataRoot, mainFileOf());
   const ring = await startRing(programs);
   const others: LoadTarget = { ports: ring.ports.slice(0, 2), open: ring.open };
   const torc = (...args: string[]): Promise<{ stdout: string }> => {
@@ -65,12 +65,12 @@ export async function benchReturn(options: ReturnOptions): Promise<void> {
 
   const phases = { 'all three up': before, 'one away': away, 'while it starts and catches up': back };
   const rows = Object.entries(phases).map(([name, slices]) => {
-    const { median, max } = spreadOf(slices.map(({ p99Ms }) => p99Ms));
+    const { median, max } = minMedianMaxOf(slices.map(({ p99Ms }) => p99Ms));
     return [name, median.toFixed(1), max.toFixed(1), String(slices.reduce((sum, { errors }) => sum + errors, 0))];
   });
   const lines = [
     `The p99 of a SET in ms, for slices of ${SLICE_SECONDS} s at ${options.rate} a second\n`,
-    table(['', 'median', 'worst', 'failed'], rows),
+    renderTable(['', 'median', 'worst', 'failed'], rows),
     `From its start until it had ${options.missed} missed keys of ${options.keys}: ${((end.tookMs ?? 0) / 1000).toFixed(1)} s`,
     verified,
     machineText(machine, machine.runtime),
@@ -101,12 +101,12 @@ async function fill(ring: LoadTarget, count: number): Promise<void> {
 
 async function loadUntil(
   target: LoadTarget,
-  { rate }: ReturnOptions,
+  { rate }: CatchUpBenchOptions,
   isOver: (slices: number) => boolean,
 ): Promise<LoadResult[]> {
   const slices: LoadResult[] = [];
   do {
-    const shares = await sharesOf(target, 'leader', { keys: BUSY_KEYS, connections: CONNECTIONS });
+    const shares = await openLoadConnections(target, 'leader', { keys: BUSY_KEYS, connections: CONNECTIONS });
     slices.push(await runClusterLoad(shares, { command: 'SET', pipeline: 1, rate, seconds: SLICE_SECONDS }));
   } while (!isOver(slices.length));
   return slices;

@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
-import { chosen, list, whole } from '../arguments.ts';
-import { text } from '../run-options.ts';
+import { parseChoices, parseList, parseInteger } from '../arguments.ts';
+import { STRING_OPTION } from '../run-options.ts';
 
 export const PLACEMENTS = ['grown', 'rebalanced', 'regrown'] as const;
 
@@ -40,19 +40,26 @@ cluster clients. The counts depend on the options and the code, but not on the m
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseScaleOptions(args: readonly string[]): ScaleOptions | undefined {
-  const load = { nodes: text, placements: text, pipelines: text, 'per-node': text, samples: text, seed: text };
+  const load = {
+    nodes: STRING_OPTION,
+    placements: STRING_OPTION,
+    pipelines: STRING_OPTION,
+    'per-node': STRING_OPTION,
+    samples: STRING_OPTION,
+    seed: STRING_OPTION,
+  };
   const { values } = parseArgs({
     args: [...args],
-    options: { ...load, json: text, help: { type: 'boolean', default: false } },
+    options: { ...load, json: STRING_OPTION, help: { type: 'boolean', default: false } },
   });
   if (values.help) return undefined;
   return {
-    sizes: list(values.nodes ?? '9,30,100').map((item) => whole('--nodes', item, 3, 300)),
-    placements: chosen('--placements', values.placements, PLACEMENTS),
-    pipelines: list(values.pipelines ?? '1,16').map((item) => whole('--pipelines', item, 1, 100)),
-    connectionsPerNode: whole('--per-node', values['per-node'] ?? '16', 1, 1000),
-    samples: whole('--samples', values.samples ?? '20000', 100, 1_000_000),
-    seed: whole('--seed', values.seed ?? '1', 0, 2 ** 31),
+    sizes: parseList(values.nodes ?? '9,30,100').map((item) => parseInteger('--nodes', item, 3, 300)),
+    placements: parseChoices('--placements', values.placements, PLACEMENTS),
+    pipelines: parseList(values.pipelines ?? '1,16').map((item) => parseInteger('--pipelines', item, 1, 100)),
+    connectionsPerNode: parseInteger('--per-node', values['per-node'] ?? '16', 1, 1000),
+    samples: parseInteger('--samples', values.samples ?? '20000', 100, 1_000_000),
+    seed: parseInteger('--seed', values.seed ?? '1', 0, 2 ** 31),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'scale.json')),
   };
 }

@@ -1,17 +1,17 @@
 /** `npm run bench -- scale`: whether a SET costs more messages and syncs as a simulated ring grows. */
 import { partnerCounts } from '@torc/cluster/placement/copysets';
-import { editsOf } from '@torc/cluster/placement/moves';
+import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { type PlanGoal, planReplicas } from '@torc/cluster/placement/plan';
-import { wantedBits } from '@torc/cluster/ring/doubling';
+import { targetPartitionBits } from '@torc/cluster/ring/doubling';
 import { addMember, changeMember, doublePartitions, type NewMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
+import { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { measureWriteCost, type WriteCost } from '@torc/sim/cluster/write-cost';
 import { nodeNames } from '../ring.ts';
 import { writeResult } from '../run-folder.ts';
-import { ratio, table } from '../text.ts';
+import { ratioText, renderTable } from '../text.ts';
 import type { Placement, ScaleOptions } from './options.ts';
 
 /**
@@ -25,7 +25,7 @@ interface ScaleRow extends WriteCost {
   readonly placement: Placement;
   readonly pipeline: number;
   readonly nodes: number;
-  readonly mostPartners: number;
+  readonly maxPartners: number;
   /** Messages per SET at this ring size, divided by messages per SET at the first ring size that was measured. */
   readonly messagesRatio: number;
   readonly syncsRatio: number;
@@ -44,8 +44,8 @@ export async function benchScale(options: ScaleOptions): Promise<void> {
         baseline ??= cost;
         const messagesRatio = cost.messagesPerSet / baseline.messagesPerSet;
         const syncsRatio = cost.syncsPerSet / baseline.syncsPerSet;
-        const mostPartners = mostPartnersIn(topology);
-        rows.push({ placement, pipeline, nodes, mostPartners, ...cost, messagesRatio, syncsRatio });
+        const maxPartners = maxPartnersIn(topology);
+        rows.push({ placement, pipeline, nodes, maxPartners, ...cost, messagesRatio, syncsRatio });
       }
     }
   }
@@ -57,8 +57,8 @@ function ringOf(nodes: number, placement: Placement): Topology {
   const members = nodeNames(nodes).map((id): NewMember => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 }));
   const founded = topologyOf({
     members: members.slice(0, FOUNDERS),
-    partitionBits: Math.log2(FIRST_PARTITIONS),
-    classes: [{ name: 'default', copies: 3, copiesByDc: [] }],
+    partitionBits: Math.log2(DEFAULT_PARTITION_COUNT),
+    classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'default' }],
   });
   const later = members.splice(placement === 'regrown' ? Math.ceil(0.8 * nodes) : nodes);
@@ -70,14 +70,14 @@ function ringOf(nodes: number, placement: Placement): Topology {
 function withMember(topology: Topology, member: NewMember): Topology {
   const joined = changeMember(addMember(topology, member), topology.nextActor, { state: 'active' });
   const placed = replanned(joined, 'few-moves');
-  return placed.partitionBits < wantedBits(placed) ? doublePartitions(placed) : placed;
+  return placed.partitionBits < targetPartitionBits(placed) ? doublePartitions(placed) : placed;
 }
 
 function replanned(topology: Topology, goal: PlanGoal): Topology {
-  return changeReplicas(topology, editsOf(topology, planReplicas(topology, goal)));
+  return changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology, goal)));
 }
 
-function mostPartnersIn({ classes }: Topology): number {
+function maxPartnersIn({ classes }: Topology): number {
   const rows = classes.flatMap(({ placements }) =>
     placements.map(({ replicas }) => replicas.map(({ actor }) => actor)),
   );
@@ -98,13 +98,13 @@ function report({ connectionsPerNode, sizes }: ScaleOptions, rows: readonly Scal
   ];
   const cells = rows.map((row) => [
     row.placement,
-    ...[row.pipeline, row.nodes, row.mostPartners].map(String),
+    ...[row.pipeline, row.nodes, row.maxPartners].map(String),
     row.messagesPerSet.toFixed(3),
-    ratio(row.messagesRatio),
+    ratioText(row.messagesRatio),
     row.syncsPerSet.toFixed(4),
-    ratio(row.syncsRatio),
+    ratioText(row.syncsRatio),
     row.nodes === sizes[0] ? '' : Math.max(row.messagesRatio, row.syncsRatio) <= AIM ? 'met' : 'MISSED',
   ]);
   const title = `All nodes together, for one SET; ${connectionsPerNode} connections for each node; ratios over ${sizes[0]} nodes`;
-  return `${title}\n\n${table(heading, cells)}`;
+  return `${title}\n\n${renderTable(heading, cells)}`;
 }

@@ -1,8 +1,8 @@
 /** The options of `npm run bench -- script`, and their help. */
 import { parseArgs } from 'node:util';
-import { list, whole } from '../arguments.ts';
+import { parseList, parseInteger } from '../arguments.ts';
 import { redisArguments, redisHelp, type RedisPrograms, redisPrograms } from '../redis-programs.ts';
-import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
+import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
 
 export interface ScriptBenchOptions extends RunOptions {
   readonly pipelines: readonly number[];
@@ -31,13 +31,16 @@ ${redisHelp}
 
 /** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
 export function parseScriptOptions(args: readonly string[]): ScriptBenchOptions | undefined {
-  const { values } = parseArgs({ args: [...args], options: { ...runArguments, ...redisArguments, pipelines: text } });
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ...runArguments, ...redisArguments, pipelines: STRING_OPTION },
+  });
   if (values.help) return undefined;
   const base = values.quick ? quick : full;
   return {
     ...runOptions('script', values, base),
     warmSeconds: base.warmSeconds,
-    pipelines: list(values.pipelines ?? '1,16').map((depth) => whole('--pipelines', depth, 1, 1000)),
+    pipelines: parseList(values.pipelines ?? '1,16').map((depth) => parseInteger('--pipelines', depth, 1, 1000)),
     programs: redisPrograms(values),
   };
 }

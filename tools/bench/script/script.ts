@@ -4,11 +4,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../cluster/contenders/contender.ts';
-import { runClusterLoad, sharesOf } from '../cluster/load.ts';
+import { runClusterLoad, openLoadConnections } from '../cluster/load.ts';
 import {
-  alternate,
+  runAlternatingRounds,
   type Measurement,
-  measureOn,
+  measureWithCpuTime,
   startReplicatedPair,
   startStandalonePair,
   stopPair,
@@ -16,7 +16,7 @@ import {
 } from '../pair.ts';
 import { findServer } from '../redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { limiterLanes } from './limiter-lane.ts';
+import { rateLimiterConnectionOpener } from './rate-limiter-connection.ts';
 import type { ScriptBenchOptions } from './options.ts';
 
 const SIZE = { keys: 100_000, connections: 50 };
@@ -37,14 +37,16 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
     mkdirSync(join(dataRoot, name));
     const started = await start(join(dataRoot, name), options.programs);
     const pair = {
-      torc: { ...started.torc, open: limiterLanes(false) },
-      redis: { ...started.redis, open: limiterLanes(name === 'ring') },
+      torc: { ...started.torc, open: rateLimiterConnectionOpener(false) },
+      redis: { ...started.redis, open: rateLimiterConnectionOpener(name === 'ring') },
     };
     // The deepest pipeline comes first, because it warms up the JavaScript compiler much sooner.
     for (const pipeline of options.pipelines.toSorted((a, b) => b - a)) {
       await measure(pair.torc, pipeline, options.warmSeconds);
       await measure(pair.redis, pipeline, options.seconds);
-      const measured = await alternate(pair, options.rounds, (cluster) => measure(cluster, pipeline, options.seconds));
+      const measured = await runAlternatingRounds(pair, options.rounds, (cluster) =>
+        measure(cluster, pipeline, options.seconds),
+      );
       console.log(`${name}, pipeline ${pipeline}: ${summaryOf(measured)}; the aim is ${aim}`);
       rows.push({ setup: name, pipeline, ...measured });
     }
@@ -54,6 +56,6 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
 }
 
 async function measure(cluster: Cluster, pipeline: number, seconds: number): Promise<Measurement> {
-  const shares = await sharesOf(cluster, 'leader', SIZE);
-  return measureOn(cluster, () => runClusterLoad(shares, { command: 'SET', pipeline, seconds }));
+  const shares = await openLoadConnections(cluster, 'leader', SIZE);
+  return measureWithCpuTime(cluster, () => runClusterLoad(shares, { command: 'SET', pipeline, seconds }));
 }

@@ -3,17 +3,17 @@
  * must use injected interfaces instead. The compiler catches most such uses, but this rule also finds those hidden by a
  * cast.
  */
-import { ambientGlobals, ambientMembers } from '../../layers/ambient.ts';
+import { forbiddenGlobals, forbiddenGlobalMembers } from '../../layers/ambient.ts';
 import { matchBrackets } from '../../source/brackets.ts';
 import { importsOf } from '../../source/imports.ts';
 import { tokenize, withoutComments, type Token } from '../../source/tokens.ts';
 import type { Finding, Rule, SourceFile } from '../rule.ts';
 import { isPureSource } from '../scope.ts';
 
-const banned = new Set(ambientGlobals);
+const banned = new Set(forbiddenGlobals);
 const beforeName = new Set(['{', '}', ';', ',', '(', 'async', 'static', 'readonly', 'get', 'set', 'private', '*']);
 
-export const ambient: Rule = {
+export const noImpureGlobalsRule: Rule = {
   name: 'ambient',
   advice: false,
   check: (files) => files.filter((file) => isPureSource(file)).flatMap((file) => checkFile(file)),
@@ -50,7 +50,7 @@ function checkFile({ path, text }: SourceFile): readonly Finding[] {
 }
 
 function isAmbientMember(code: readonly Token[], at: number): boolean {
-  return ambientMembers.some(
+  return forbiddenGlobalMembers.some(
     ([object, property]) =>
       code[at]?.text === object &&
       code[at - 1]?.text !== '.' &&
@@ -64,7 +64,9 @@ function isAmbientMember(code: readonly Token[], at: number): boolean {
  * `const { random } = Math` and `Math[name]` would hide a banned member from this rule.
  */
 function isOwnerAsValue(code: readonly Token[], at: number): boolean {
-  return ambientMembers.some(([object]) => code[at]?.text === object) && !isDot(code[at - 1]) && !isDot(code[at + 1]);
+  return (
+    forbiddenGlobalMembers.some(([object]) => code[at]?.text === object) && !isDot(code[at - 1]) && !isDot(code[at + 1])
+  );
 }
 
 function memberName(code: readonly Token[], at: number): string {

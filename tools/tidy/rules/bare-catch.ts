@@ -10,7 +10,7 @@ import { tokenize, withoutComments, type Token } from '../../source/tokens.ts';
 import type { Finding, Rule, SourceFile } from '../rule.ts';
 import { isPureSource } from '../scope.ts';
 
-export const bareCatch: Rule = {
+export const bareCatchRule: Rule = {
   name: 'bare-catch',
   advice: false,
   check: (files) => files.filter((file) => isPureSource(file)).flatMap((file) => checkFile(file)),

@@ -6,7 +6,7 @@ import { tokenize, withoutComments } from '../../source/tokens.ts';
 import type { Rule } from '../rule.ts';
 import { isTypeScript } from '../scope.ts';
 
-export const barrel: Rule = {
+export const barrelFileRule: Rule = {
   name: 'barrel',
   advice: false,
   check: (files) =>

@@ -3,7 +3,7 @@ import { tokenize } from '../../source/tokens.ts';
 import type { Rule } from '../rule.ts';
 import { isPackageSource } from '../scope.ts';
 
-export const header: Rule = {
+export const headerCommentRule: Rule = {
   name: 'header',
   advice: false,
   check: (files) =>

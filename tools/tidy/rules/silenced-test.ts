@@ -7,7 +7,7 @@ import { isTest } from '../scope.ts';
 const definers = new Set(['test', 'it', 'describe', 'suite']);
 const contexts = new Set(['t', 'context', 'ctx']);
 
-export const silencedTest: Rule = {
+export const skippedTestRule: Rule = {
   name: 'silenced-test',
   advice: false,
   check: (files) => files.filter((file) => isTest(file)).flatMap((file) => checkFile(file)),

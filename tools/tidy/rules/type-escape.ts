@@ -5,7 +5,7 @@ import { isTypeScript } from '../scope.ts';
 
 const minReason = 10;
 
-export const typeEscape: Rule = {
+export const typeEscapeHatchRule: Rule = {
   name: 'type-escape',
   advice: false,
   check: (files) => files.filter((file) => isTypeScript(file)).flatMap((file) => checkFile(file)),

@@ -5,7 +5,7 @@ import { isDocument, isTypeScript } from '../scope.ts';
 
 const mark = /\b(TODO|FIXME|XXX)\b/;
 
-export const unfinished: Rule = {
+export const todoCommentRule: Rule = {
   name: 'unfinished',
   advice: false,
   check: (files) =>

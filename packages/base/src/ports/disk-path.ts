@@ -18,6 +18,6 @@ export function parentOf(path: string): string {
 }
 
 /** Splits a path into its components. The root has none. */
-export function namesOf(path: string): readonly string[] {
+export function pathComponentsOf(path: string): readonly string[] {
   return path === '' ? [] : checkPath(path).split('/');
 }

@@ -69,7 +69,7 @@ export interface DiskFile {
   readonly path: string;
   sizeBytes(): number;
   /** The file's hard link count, including links made by other programs. 0 once all links have been removed. */
-  nameCount(): number;
+  linkCount(): number;
   /** Returns how many bytes were read: fewer than `length` only at the end of the file. */
   readNow(into: Uint8Array, start: number, length: number, position: number): number;
   readLater(into: Uint8Array, start: number, length: number, position: number): Promise<number>;

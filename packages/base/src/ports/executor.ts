@@ -29,7 +29,7 @@ export type JobFailure =
   | { readonly name: 'ExecutorError'; readonly detail: string };
 
 /** Serializes the error that a job threw. Called by executor implementations in the worker. */
-export function describeFailure(kind: string, error: unknown): JobFailure {
+export function serializeJobFailure(kind: string, error: unknown): JobFailure {
   // Recover the `detail` argument from the error's message by removing the prefix that the constructor added. The
   // prefix's length is measured by constructing the same error with an empty detail.
   if (error instanceof DiskError) {
@@ -44,8 +44,8 @@ export function describeFailure(kind: string, error: unknown): JobFailure {
   return { name: 'ExecutorError', detail: `job ${kind}: ${message}` };
 }
 
-/** The inverse of `describeFailure`. Called by executor implementations in the calling thread. */
-export function rebuildFailure(failure: JobFailure): DiskError | DamageError | ExecutorError {
+/** The inverse of `serializeJobFailure`. Called by executor implementations in the calling thread. */
+export function deserializeJobFailure(failure: JobFailure): DiskError | DamageError | ExecutorError {
   switch (failure.name) {
     case 'DiskError':
       return new DiskError(failure.code, failure.path, failure.detail);

@@ -129,7 +129,7 @@ export const PLANTED_BUGS = [
 export type PlantedBug = (typeof PLANTED_BUGS)[number];
 
 /** The no-op probe used in production. */
-export const SILENT_PROBE: Probe = {
+export const NO_OP_PROBE: Probe = {
   reached(): void {},
   cruel(): boolean {
     return false;

@@ -114,85 +114,85 @@ export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-o
  * The handshake feature that announces leader-based replication. A node with this feature cannot communicate with a
  * node without it.
  */
-export const LEADERS = 'leaders';
+export const FEATURE_LEADERS = 'leaders';
 
 /** Feature: the node answers `ask-time`, a peer's request for its wall-clock time. */
-export const TIME = 'time';
+export const FEATURE_TIME = 'time';
 
 /** Feature: the node supports unsharded databases, and answers `ask-databases`. */
-export const DATABASES = 'databases';
+export const FEATURE_DATABASES = 'databases';
 
 /** Feature: the node runs SET with IFEQ, IFNE, IFDEQ or IFDNE, and the commands DELEX, DELIFEQ, DIGEST and MSETEX. */
-export const CONDITIONS = 'conditions';
+export const FEATURE_CONDITIONAL_WRITES = 'conditions';
 
 /** Feature: the node relays published messages and reports its subscribers. */
-export const PUBSUB = 'pubsub';
+export const FEATURE_PUBSUB = 'pubsub';
 
 /** Feature: the node runs forwarded Lua scripts, and accepts their long replies in replication messages. */
-export const SCRIPTS = 'scripts';
+export const FEATURE_SCRIPTS = 'scripts';
 
 /** Feature: the node stores hashes, lists, sets, sorted sets and streams, and runs their commands. */
-export const COLLECTIONS = 'collections';
+export const FEATURE_COLLECTIONS = 'collections';
 
 /**
  * Feature: the node runs XACKDEL, XDELEX, XADD and XTRIM with KEEPREF, DELREF or ACKED, XREAD with the ID `+`, and
  * ZRANK and ZREVRANK with WITHSCORE.
  */
-export const REDIS_8_COMMANDS = 'redis-8-commands';
+export const FEATURE_REDIS_8_COMMANDS = 'redis-8-commands';
 
 /** Feature: the node accepts `busy`, a peer's notice of a long event-loop turn. */
-export const BUSY_NOTICES = 'busy-notices';
+export const FEATURE_BUSY_NOTICES = 'busy-notices';
 
 /** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
-export const USES = 'uses';
+export const FEATURE_DATABASE_USAGE = 'uses';
 
 /** Feature: as the leader of an unsharded database, the node runs DBSIZE, FLUSHDB and the commands that list keys. */
-export const WHOLE_DATABASE = 'whole-database';
+export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
 
 /** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
-export const LAYOUT_CHANGES = 'layout-changes';
+export const FEATURE_LAYOUT_CHANGES = 'layout-changes';
 
 /** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
-export const PIPELINES = 'pipelines';
+export const FEATURE_PIPELINES = 'pipelines';
 
-/** Feature: the node stores function libraries. Like `USERS`, it is not announced by an embedded node. */
-export const FUNCTIONS = 'functions';
+/** Feature: the node stores function libraries. Like `FEATURE_USERS`, it is not announced by an embedded node. */
+export const FEATURE_FUNCTIONS = 'functions';
 
-/** Feature: the node answers `ask-report`. Like `USERS`, it is not announced by an embedded node. */
-export const REPORTS = 'reports';
+/** Feature: the node answers `ask-report`. Like `FEATURE_USERS`, it is not announced by an embedded node. */
+export const FEATURE_REPORTS = 'reports';
 
 /**
  * The handshake feature that announces that a node replicates ACL user accounts. It is not in the common list,
  * `FEATURES`, because a node embedded in an application has no user accounts.
  */
-export const USERS = 'users';
+export const FEATURE_USERS = 'users';
 
 /**
  * Protocol features that every Torc release with leader-based replication supports. This release assumes that its peers
  * have them. It still announces them in the handshake, because older releases look for them there.
  */
-const BASELINE = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
+const BASELINE_FEATURES = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
 
 /** The protocol features that a node announces to its peers in the handshake. */
 export const FEATURES: readonly string[] = [
-  LEADERS,
-  ...BASELINE,
-  TIME,
-  DATABASES,
-  CONDITIONS,
-  PUBSUB,
-  SCRIPTS,
-  COLLECTIONS,
-  REDIS_8_COMMANDS,
-  BUSY_NOTICES,
-  USES,
-  WHOLE_DATABASE,
-  LAYOUT_CHANGES,
-  PIPELINES,
+  FEATURE_LEADERS,
+  ...BASELINE_FEATURES,
+  FEATURE_TIME,
+  FEATURE_DATABASES,
+  FEATURE_CONDITIONAL_WRITES,
+  FEATURE_PUBSUB,
+  FEATURE_SCRIPTS,
+  FEATURE_COLLECTIONS,
+  FEATURE_REDIS_8_COMMANDS,
+  FEATURE_BUSY_NOTICES,
+  FEATURE_DATABASE_USAGE,
+  FEATURE_DATABASE_WIDE_COMMANDS,
+  FEATURE_LAYOUT_CHANGES,
+  FEATURE_PIPELINES,
 ];
 
-export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
-  return a.features.includes(LEADERS) !== b.features.includes(LEADERS);
+export function isReplicationModeMismatch(a: PeerIdentity, b: PeerIdentity): boolean {
+  return a.features.includes(FEATURE_LEADERS) !== b.features.includes(FEATURE_LEADERS);
 }
 
 /** A node's identity, passed to the transport on creation and sent to every peer in the handshake. */

@@ -63,7 +63,7 @@ export abstract class WrappedDisk implements Disk {
     return {
       path: file.path,
       sizeBytes: () => this.now(path, () => file.sizeBytes()),
-      nameCount: () => this.now(path, () => file.nameCount()),
+      linkCount: () => this.now(path, () => file.linkCount()),
       readNow: (...range) => this.now(path, () => file.readNow(...range)),
       readLater: (...range) => this.later(() => file.readLater(...range)),
       writeNow: (...range) => this.now(path, () => file.writeNow(...range)),

@@ -14,27 +14,28 @@ import { INTERVAL_BYTES, MAX_INTERVALS, readIntervals, writeIntervals } from './
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
 import { PAGE, STRING, type ValueType } from './value-type.ts';
-import { cutBytes, cutCopy } from '../slab.ts';
+import { allocateSlabBytes, copyToSlab } from '../slab.ts';
 
 export const RECORD_VERSION = 1;
 /** The format version of a record in which at least one sibling is not a string. */
 export const TYPED_RECORD_VERSION = 2;
-export const WINNER_BYTES = 32;
-export const OTHER_BYTES = 28;
+export const RECORD_HEADER_BYTES = 32;
+export const SIBLING_HEADER_BYTES = 28;
 export { INTERVAL_BYTES } from './vector-codec.ts';
 
 export const FLAG_TOMBSTONE = 1;
-export const FLAG_ID = 2;
+export const FLAG_OPERATION_ID = 2;
 export const FLAG_FIRST_STAMP = 4;
 export const TYPE_SHIFT = 3;
-export const TYPE_FLAGS: number = 7 << TYPE_SHIFT;
-export const KNOWN_FLAGS: number = FLAG_TOMBSTONE | FLAG_ID | FLAG_FIRST_STAMP | TYPE_FLAGS;
+export const TYPE_MASK: number = 7 << TYPE_SHIFT;
+export const KNOWN_FLAGS: number = FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_FIRST_STAMP | TYPE_MASK;
 
 const MAX_SIBLINGS = 0xffff;
-export const MAX_ID_BYTES = 64;
+export const MAX_OPERATION_ID_BYTES = 64;
 
-export function encodedBytes(record: TorcRecord): number {
-  let size = WINNER_BYTES + record.vector.length * INTERVAL_BYTES + (record.siblings.length - 1) * OTHER_BYTES;
+export function encodedRecordBytes(record: TorcRecord): number {
+  let size =
+    RECORD_HEADER_BYTES + record.vector.length * INTERVAL_BYTES + (record.siblings.length - 1) * SIBLING_HEADER_BYTES;
   for (const sibling of record.siblings) size += tailBytes(sibling);
   return size;
 }
@@ -48,12 +49,12 @@ function tailBytes(sibling: Sibling): number {
 }
 
 export function encodeRecord(record: TorcRecord): Uint8Array {
-  const bytes = cutBytes(encodedBytes(record));
+  const bytes = allocateSlabBytes(encodedRecordBytes(record));
   encodeRecordInto(record, bytes, 0);
   return bytes;
 }
 
-/** Writes `encodedBytes(record)` bytes and returns the end offset. */
+/** Writes `encodedRecordBytes(record)` bytes and returns the end offset. */
 export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: number): number {
   assert(
     record.siblings.length >= 1 && record.siblings.length <= MAX_SIBLINGS,
@@ -67,12 +68,12 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
   writeU16(into, start + 4, record.vector.length);
   writeU16(into, start + 6, 0);
   writeFields(into, start + 8, winner);
-  let at = writeTail(into, writeIntervals(record.vector, into, start + WINNER_BYTES), winner);
+  let at = writeTail(into, writeIntervals(record.vector, into, start + RECORD_HEADER_BYTES), winner);
   for (let i = 1; i < record.siblings.length; i += 1) {
     const sibling = record.siblings[i] as Sibling;
     writeU32(into, at, flagsOf(sibling));
     writeFields(into, at + 4, sibling);
-    at = writeTail(into, at + OTHER_BYTES, sibling);
+    at = writeTail(into, at + SIBLING_HEADER_BYTES, sibling);
   }
   return at;
 }
@@ -84,7 +85,7 @@ function versionOf(siblings: readonly Sibling[]): number {
 function flagsOf(sibling: Sibling): number {
   return (
     (sibling.tombstone === true ? FLAG_TOMBSTONE : 0) |
-    (sibling.id === undefined ? 0 : FLAG_ID) |
+    (sibling.id === undefined ? 0 : FLAG_OPERATION_ID) |
     (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_STAMP) |
     ((sibling.type ?? STRING) << TYPE_SHIFT)
   );
@@ -134,7 +135,7 @@ class RecordReader {
   }
 
   record(): TorcRecord {
-    const head = this.#take(WINNER_BYTES);
+    const head = this.#take(RECORD_HEADER_BYTES);
     const bytes = this.#bytes;
     this.#require(bytes[head] === RECORD_VERSION || bytes[head] === TYPED_RECORD_VERSION, 'unknown record version');
     this.#require(readU16(bytes, head + 6) === 0, 'reserved bytes are not zero in the record header');
@@ -143,7 +144,7 @@ class RecordReader {
     const vector = this.#vector(readU16(bytes, head + 4));
     const siblings = [this.#sibling(bytes[head + 1] as number, head + 8)];
     for (let i = 1; i < siblingCount; i += 1) {
-      const other = this.#take(OTHER_BYTES);
+      const other = this.#take(SIBLING_HEADER_BYTES);
       siblings.push(this.#sibling(readU32(bytes, other), other + 4));
     }
     this.#require(this.#at === this.#end, 'unexpected trailing bytes');
@@ -171,14 +172,14 @@ class RecordReader {
       firstStamp === undefined || firstStamp <= MAX_STAMP,
       'the time at which a write was first received is out of range',
     );
-    const id = flags & FLAG_ID ? this.#id() : undefined;
+    const id = flags & FLAG_OPERATION_ID ? this.#id() : undefined;
     const tombstone = (flags & FLAG_TOMBSTONE) !== 0;
     this.#require(!tombstone || valueLength === 0, 'a tombstone has a value');
     const type = flags >>> TYPE_SHIFT;
     this.#require(type <= (tombstone ? STRING : PAGE), 'unknown flags');
     const valueAt = this.#take(valueLength);
     // Assign the fields one by one: this is a hot path, and a literal with conditional spreads is ten times slower.
-    const sibling: Writable<Sibling> = { dot, value: cutCopy(bytes, valueAt, valueAt + valueLength) };
+    const sibling: Writable<Sibling> = { dot, value: copyToSlab(bytes, valueAt, valueAt + valueLength) };
     if (expiresAtMs !== 0) sibling.expiresAtMs = expiresAtMs;
     if (tombstone) sibling.tombstone = true;
     if (id !== undefined) sibling.id = id;
@@ -189,9 +190,9 @@ class RecordReader {
 
   #id(): Uint8Array {
     const length = this.#bytes[this.#take(1)] as number;
-    this.#require(length >= 1 && length <= MAX_ID_BYTES, 'an operation id is empty or too long');
+    this.#require(length >= 1 && length <= MAX_OPERATION_ID_BYTES, 'an operation id is empty or too long');
     const at = this.#take(length);
-    return cutCopy(this.#bytes, at, at + length);
+    return copyToSlab(this.#bytes, at, at + length);
   }
 
   #checkOrder(vector: VersionVector, siblings: readonly Sibling[]): void {

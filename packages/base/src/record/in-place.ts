@@ -6,8 +6,8 @@
  * The record starts at offset `at` of the DataView `words`. A DataView reads a 32-bit word in one load, where a byte
  * array needs four. `in-place.prop.test.ts` checks the results against `encoded-record.ts`.
  */
-import { FLAG_TOMBSTONE, INTERVAL_BYTES, WINNER_BYTES } from './codec.ts';
-import { blindFlags, type BlindVersion, recordVersionOf } from './single.ts';
+import { FLAG_TOMBSTONE, INTERVAL_BYTES, RECORD_HEADER_BYTES } from './codec.ts';
+import { blindWriteFlags, type BlindWriteMetadata, recordVersionOf } from './encoded-record.ts';
 
 const TWO_32 = 4294967296;
 
@@ -16,7 +16,7 @@ const TWO_32 = 4294967296;
  * for every scan, to avoid allocation. Even returning a timestamp as a plain number would allocate, because V8 boxes
  * numbers that exceed 32 bits when they are passed or returned.
  */
-export class SeenClock {
+export class VersionVectorScan {
   /** The highest timestamp in the version vector. The new write's timestamp must exceed it. */
   highest = 0;
   /**
@@ -25,12 +25,12 @@ export class SeenClock {
    */
   own = -1;
 
-  look(words: DataView, at: number, writer: { readonly actor: number; readonly lineageFloor: number }): void {
+  scan(words: DataView, at: number, writer: { readonly actor: number; readonly lineageFloor: number }): void {
     let highest = 0;
     let own = -1;
     let ownUpto = 0;
-    const end = at + WINNER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
-    for (let entry = at + WINNER_BYTES; entry < end; entry += INTERVAL_BYTES) {
+    const end = at + RECORD_HEADER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
+    for (let entry = at + RECORD_HEADER_BYTES; entry < end; entry += INTERVAL_BYTES) {
       const upto = words.getUint32(entry + 12, true) + words.getUint32(entry + 16, true) * TWO_32;
       if (upto > highest) highest = upto;
       if (words.getUint32(entry, true) === writer.actor) {
@@ -44,8 +44,8 @@ export class SeenClock {
 }
 
 /** Returns the number of bytes from the start of the encoded record to the end of its version vector. */
-export function vectorEnd(words: DataView, at: number): number {
-  return WINNER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
+export function vectorEndOffset(words: DataView, at: number): number {
+  return RECORD_HEADER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
 }
 
 /**
@@ -55,13 +55,13 @@ export function vectorEnd(words: DataView, at: number): number {
  * Returns the offset at which the caller must write the remaining fields: the optional last-write-wins timestamp, the
  * optional operation id, and the value.
  */
-export function rewriteBlindRecord(words: DataView, at: number, own: number, version: BlindVersion): number {
+export function overwriteRecordInPlace(words: DataView, at: number, own: number, version: BlindWriteMetadata): number {
   const { stamp } = version;
   const low = stamp >>> 0;
   const high = (stamp / TWO_32) >>> 0;
   // Write the first four bytes of the record header: the format version, the flags, and a count of one version. The
   // next field, the number of version vector entries, does not change.
-  words.setUint32(at, recordVersionOf(version.type) | (blindFlags(version) << 8) | (1 << 16), true);
+  words.setUint32(at, recordVersionOf(version.type) | (blindWriteFlags(version) << 8) | (1 << 16), true);
   words.setUint32(at + 8, version.valueBytes, true);
   words.setUint32(at + 12, version.actor, true);
   words.setUint32(at + 16, low, true);
@@ -70,7 +70,7 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
   words.setUint32(at + 28, (version.expiresAtMs / TWO_32) >>> 0, true);
   words.setUint32(own + 12, low, true);
   words.setUint32(own + 16, high, true);
-  return at + vectorEnd(words, at);
+  return at + vectorEndOffset(words, at);
 }
 
 /**
@@ -78,28 +78,28 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
  * Returns the offset at which the caller must write the remaining fields: the optional last-write-wins timestamp, the
  * optional operation id, and the value.
  */
-export function writeFirstRecord(words: DataView, at: number, version: BlindVersion): number {
-  const own = at + WINNER_BYTES;
+export function writeInitialRecord(words: DataView, at: number, version: BlindWriteMetadata): number {
+  const own = at + RECORD_HEADER_BYTES;
   words.setUint32(at + 4, 1, true);
   words.setUint32(own, version.actor, true);
   words.setUint32(own + 4, version.stamp >>> 0, true);
   words.setUint32(own + 8, (version.stamp / TWO_32) >>> 0, true);
-  return rewriteBlindRecord(words, at, own, version);
+  return overwriteRecordInPlace(words, at, own, version);
 }
 
-export function isTombstoneIn(words: DataView, at: number): boolean {
+export function isTombstoneInView(words: DataView, at: number): boolean {
   return (words.getUint8(at + 1) & FLAG_TOMBSTONE) !== 0;
 }
 
-export function siblingCountIn(words: DataView, at: number): number {
+export function siblingCountInView(words: DataView, at: number): number {
   return words.getUint16(at + 2, true);
 }
 
-export function winnerStampIn(words: DataView, at: number): number {
+export function winnerStampInView(words: DataView, at: number): number {
   return words.getUint32(at + 16, true) + words.getUint32(at + 20, true) * TWO_32;
 }
 
 /** Returns the winning version's expiry time in ms since 1970, or 0 if it does not expire. */
-export function winnerExpiresIn(words: DataView, at: number): number {
+export function winnerExpiryInView(words: DataView, at: number): number {
   return words.getUint32(at + 24, true) + words.getUint32(at + 28, true) * TWO_32;
 }

@@ -2,7 +2,7 @@
  * Only a winning version may be a collection. The collector frees the pages of a losing one, so its head must never
  * become visible again, and is replaced with a tombstone. A merge prefers that tombstone, so it reaches all replicas.
  */
-import { orderStamp, type Sibling, type TorcRecord } from './record.ts';
+import { lastWriteWinsStamp, type Sibling, type TorcRecord } from './record.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -15,6 +15,6 @@ export function withoutLosingCollections(record: TorcRecord): TorcRecord {
 
 function tombstoneOf(version: Sibling): Sibling {
   const { dot, id } = version;
-  const firstStamp = orderStamp(version);
+  const firstStamp = lastWriteWinsStamp(version);
   return { dot, tombstone: true, ...(id && { id }), ...(firstStamp !== dot.stamp && { firstStamp }), value: NO_BYTES };
 }

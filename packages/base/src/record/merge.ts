@@ -7,7 +7,7 @@
  */
 import { compareBytes } from '../bytes.ts';
 import { covers, unionVectors } from './version-vector.ts';
-import { compareSiblings, orderStamp, sameDot, type Sibling, type TorcRecord } from './record.ts';
+import { compareSiblings, lastWriteWinsStamp, sameDot, type Sibling, type TorcRecord } from './record.ts';
 
 export function mergeRecords(a: TorcRecord, b: TorcRecord): TorcRecord {
   if (a === b) return a;
@@ -33,7 +33,7 @@ function preferSibling(a: Sibling, b: Sibling): Sibling {
   const difference =
     Number(a.tombstone ?? false) - Number(b.tombstone ?? false) ||
     (a.expiresAtMs ?? 0) - (b.expiresAtMs ?? 0) ||
-    orderStamp(a) - orderStamp(b) ||
+    lastWriteWinsStamp(a) - lastWriteWinsStamp(b) ||
     (a.type ?? 0) - (b.type ?? 0) ||
     compareBytes(a.value, 0, a.value.length, b.value, 0, b.value.length) ||
     compareBytes(a.id ?? NO_BYTES, 0, a.id?.length ?? 0, b.id ?? NO_BYTES, 0, b.id?.length ?? 0);

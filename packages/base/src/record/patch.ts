@@ -11,15 +11,22 @@
  * Each splice applies to the result of the previous one. The new stamp extends the actor's last interval in the version
  * vector; a page's vector is replaced by the new dot. Type and expiry stay as they are.
  */
-import { copyWords, wordsOf } from '../bytes.ts';
-import { FLAG_FIRST_STAMP, FLAG_ID, INTERVAL_BYTES, TYPE_SHIFT, TYPED_RECORD_VERSION, WINNER_BYTES } from './codec.ts';
-import { siblingCountIn, vectorEnd } from './in-place.ts';
+import { copyViewBytes, dataViewOf } from '../bytes.ts';
+import {
+  FLAG_FIRST_STAMP,
+  FLAG_OPERATION_ID,
+  INTERVAL_BYTES,
+  TYPE_SHIFT,
+  TYPED_RECORD_VERSION,
+  RECORD_HEADER_BYTES,
+} from './codec.ts';
+import { siblingCountInView, vectorEndOffset } from './in-place.ts';
 import { PAGE } from './value-type.ts';
 
-export const PATCH_HEAD_BYTES = 28;
+export const PATCH_HEADER_BYTES = 28;
 
 /** A record may not exceed this size before, between or after the splices of a patch. */
-export const MAX_PATCHED_BYTES = 8128;
+export const MAX_PATCHED_RECORD_BYTES = 8128;
 
 const BASE_STAMP_AT = 4;
 const STAMP_AT = 12;
@@ -29,8 +36,8 @@ const TWO_32 = 4294967296;
 /** The bits of a stamp's high word that must be 0. */
 const ABOVE_STAMP = ~0x1fffff;
 
-/** Writes the fixed fields of a patch for the record at `at`. The splices follow at `PATCH_HEAD_BYTES`. */
-export function writePatchHead(
+/** Writes the fixed fields of a patch for the record at `at`. The splices follow at `PATCH_HEADER_BYTES`. */
+export function writePatchHeader(
   into: DataView,
   record: DataView,
   at: number,
@@ -46,7 +53,7 @@ export function writePatchHead(
 
 /** A reusable view of an encoded patch. */
 export class Patch {
-  words: DataView = wordsOf(new Uint8Array(0));
+  words: DataView = dataViewOf(new Uint8Array(0));
   start = 0;
   end = 0;
   /** The size of the patched record. Set by `fits`. */
@@ -64,10 +71,10 @@ export class Patch {
     this.#ignoresBase = ignoresBase;
   }
 
-  aim(bytes: Uint8Array, start: number, end: number): this {
+  pointAt(bytes: Uint8Array, start: number, end: number): this {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;
-      this.words = wordsOf(bytes);
+      this.words = dataViewOf(bytes);
     }
     this.start = start;
     this.end = end;
@@ -77,7 +84,7 @@ export class Patch {
   /** Whether the encoding is valid, as far as that can be told without the base. */
   get isWellFormed(): boolean {
     const { words, start, end } = this;
-    let at = start + PATCH_HEAD_BYTES;
+    let at = start + PATCH_HEADER_BYTES;
     while (at + SPLICE_HEAD_BYTES <= end) at += SPLICE_HEAD_BYTES + words.getUint16(at + 4, true);
     if (at !== end) return false;
     const highWords = words.getInt32(start + STAMP_AT + 4, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
@@ -88,7 +95,7 @@ export class Patch {
   fits(record: DataView, at: number, end: number): boolean {
     if (!this.isWellFormed || record.getUint8(at) !== TYPED_RECORD_VERSION) return false;
     const flags = record.getUint8(at + 1);
-    if (siblingCountIn(record, at) !== 1 || (flags & FLAG_ID) !== 0) return false;
+    if (siblingCountInView(record, at) !== 1 || (flags & FLAG_OPERATION_ID) !== 0) return false;
     const { words, start } = this;
     const isBase = compareStamps(record, at + 16, words, start + BASE_STAMP_AT) === 0;
     if (record.getInt32(at + 12, true) !== words.getInt32(start, true) || !(isBase || this.#ignoresBase)) return false;
@@ -96,11 +103,11 @@ export class Patch {
     const firstStampBits =
       words.getInt32(start + FIRST_STAMP_AT, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
     if (hasFirstStamp === (firstStampBits === 0)) return false;
-    const vectorBytes = vectorEnd(record, at);
+    const vectorBytes = vectorEndOffset(record, at);
     this.#valueAt = vectorBytes + (hasFirstStamp ? 8 : 0);
     // A record's vector covers its version, so the actor has an interval.
     let interval = at + vectorBytes - INTERVAL_BYTES;
-    while (interval > at + WINNER_BYTES && record.getInt32(interval, true) !== words.getInt32(start, true))
+    while (interval > at + RECORD_HEADER_BYTES && record.getInt32(interval, true) !== words.getInt32(start, true))
       interval -= INTERVAL_BYTES;
     this.#intervalAt = interval - at;
     return compareStamps(record, interval + 12, words, start + STAMP_AT) < 0 && this.#measure(end - at);
@@ -114,7 +121,7 @@ export class Patch {
     const { words, start, end } = this;
     const valueAt = at + this.#valueAt;
     let valueEnd = valueAt + record.getInt32(at + 8, true);
-    for (let from = start + PATCH_HEAD_BYTES; from < end; ) {
+    for (let from = start + PATCH_HEADER_BYTES; from < end; ) {
       const to = valueAt + words.getUint16(from, true);
       const removedBytes = words.getUint16(from + 2, true);
       const insertedBytes = words.getUint16(from + 4, true);
@@ -122,7 +129,7 @@ export class Patch {
         bytes.copyWithin(to + insertedBytes, to + removedBytes, valueEnd);
       }
       from += SPLICE_HEAD_BYTES;
-      copyWords(words, from, from + insertedBytes, record, to);
+      copyViewBytes(words, from, from + insertedBytes, record, to);
       from += insertedBytes;
       valueEnd += insertedBytes - removedBytes;
     }
@@ -140,7 +147,7 @@ export class Patch {
     const { words, end } = this;
     let sizeBytes = recordBytes;
     let peakBytes = recordBytes;
-    for (let at = this.start + PATCH_HEAD_BYTES; at < end; ) {
+    for (let at = this.start + PATCH_HEADER_BYTES; at < end; ) {
       const removedBytes = words.getUint16(at + 2, true);
       const insertedBytes = words.getUint16(at + 4, true);
       if (this.#valueAt + words.getUint16(at, true) + removedBytes > sizeBytes) return false;
@@ -150,7 +157,7 @@ export class Patch {
     }
     this.sizeBytes = sizeBytes;
     this.peakBytes = peakBytes;
-    return peakBytes <= MAX_PATCHED_BYTES;
+    return peakBytes <= MAX_PATCHED_RECORD_BYTES;
   }
 }
 

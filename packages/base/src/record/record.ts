@@ -37,20 +37,22 @@ export interface TorcRecord {
 }
 
 /** Returns the timestamp by which a version is ordered under the `latest` (last write wins) conflict rule. */
-export function orderStamp(sibling: Sibling): number {
+export function lastWriteWinsStamp(sibling: Sibling): number {
   return sibling.firstStamp ?? sibling.dot.stamp;
 }
 
-/** Comparator that sorts the winning version first: descending by `orderStamp`, then by the writing node's id. */
+/**
+ * Comparator that sorts the winning version first: descending by `lastWriteWinsStamp`, then by the writing node's id.
+ */
 export function compareSiblings(a: Sibling, b: Sibling): number {
-  return orderStamp(b) - orderStamp(a) || b.dot.actor - a.dot.actor || b.dot.stamp - a.dot.stamp;
+  return lastWriteWinsStamp(b) - lastWriteWinsStamp(a) || b.dot.actor - a.dot.actor || b.dot.stamp - a.dot.stamp;
 }
 
 export function sameDot(a: Dot, b: Dot): boolean {
   return a.stamp === b.stamp && a.actor === b.actor;
 }
 
-export function sameId(a: Sibling, b: Sibling): boolean {
+export function hasSameOperationId(a: Sibling, b: Sibling): boolean {
   if (a.id === undefined || b.id === undefined) return false;
   return compareBytes(a.id, 0, a.id.length, b.id, 0, b.id.length) === 0;
 }

@@ -4,8 +4,8 @@
  *
  * Rules:
  * 1. The new timestamp exceeds every timestamp in the context and in the local version vector. It also exceeds the
- *    last-write-wins timestamp of every local sibling (`highestKnown`). That timestamp can be higher than those in the
- *    vector: a retried write keeps the timestamp of its first attempt, which may come from a faster clock.
+ *    last-write-wins timestamp of every local sibling (`highestKnownStamp`). That timestamp can be higher than those in
+ *    the vector: a retried write keeps the timestamp of its first attempt, which may come from a faster clock.
  * 2. Siblings that the context covers are superseded. The others are concurrent with the write and are kept.
  * 3. A write without a context (a blind write) uses the local record's vector as its context, or an empty vector if
  *    there is no record.
@@ -18,7 +18,7 @@ import { assert } from '../assert.ts';
 import { advanceVector, covers, highestStamp, unionVectors, type VersionVector } from './version-vector.ts';
 import type { Dot } from './dot.ts';
 import { pruneVector } from './prune.ts';
-import { compareSiblings, orderStamp, type Sibling, type TorcRecord } from './record.ts';
+import { compareSiblings, lastWriteWinsStamp, type Sibling, type TorcRecord } from './record.ts';
 
 export type NewVersion = Omit<Sibling, 'dot'>;
 
@@ -31,9 +31,9 @@ export interface WriteOptions {
 /**
  * Returns the highest timestamp in the local record and the client's context. A new version's timestamp must exceed it.
  */
-export function highestKnown(local: TorcRecord | undefined, context: VersionVector | undefined): number {
+export function highestKnownStamp(local: TorcRecord | undefined, context: VersionVector | undefined): number {
   let highest = Math.max(highestStamp(local?.vector ?? []), highestStamp(context ?? []));
-  for (const sibling of local?.siblings ?? []) highest = Math.max(highest, orderStamp(sibling));
+  for (const sibling of local?.siblings ?? []) highest = Math.max(highest, lastWriteWinsStamp(sibling));
   return highest;
 }
 
@@ -46,12 +46,12 @@ export function highestKnown(local: TorcRecord | undefined, context: VersionVect
  * The result is the greater of `asked` and `highest + 1`, provided that this is below `stamp`. Otherwise the result is
  * 0, which means that the write is ordered by `stamp` itself.
  */
-export function orderStampFor(asked: number, stamp: number, highest: number): number {
+export function forwardedWriteStamp(asked: number, stamp: number, highest: number): number {
   const place = Math.max(asked, highest + 1);
   return place < stamp ? place : 0;
 }
 
-export function writeRecord(
+export function recordAfterWrite(
   local: TorcRecord | undefined,
   version: NewVersion,
   dot: Dot,

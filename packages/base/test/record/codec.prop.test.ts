@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
-import { decodeRecord, encodedBytes, encodeRecord } from '@torc/base/record/codec';
-import { writeRecord } from '@torc/base/record/write';
+import { decodeRecord, encodedRecordBytes, encodeRecord } from '@torc/base/record/codec';
+import { recordAfterWrite } from '@torc/base/record/write';
 import type { TorcRecord } from '@torc/base/record/record';
 import {
-  blindIntervals,
-  blindRecordBytes,
+  vectorLengthAfterBlindWrite,
+  blindWriteRecordBytes,
   highestStampAt,
   siblingCount,
   winnerExpiresAtMs,
   winnerIsLive,
   winnerIsTombstone,
   winnerStamp,
-  winnerValueAt,
+  winnerValueOffset,
   winnerValueBytes,
-  writeBlindRecord,
-  writeExpiredRecord,
-} from '@torc/base/record/single';
-import { liveSiblings } from '@torc/base/record/fate';
+  encodeBlindWrite,
+  writeExpiredAsTombstone,
+} from '@torc/base/record/encoded-record';
+import { liveSiblings } from '@torc/base/record/visibility';
 import fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
@@ -28,7 +28,7 @@ test('a record round-trips through its encoding, and equal records have equal by
   fc.assert(
     fc.property(anyRecord, (record) => {
       const bytes = encodeRecord(record);
-      assert.equal(bytes.length, encodedBytes(record));
+      assert.equal(bytes.length, encodedRecordBytes(record));
       const decoded = decodeRecord(bytes);
       assert.deepEqual(decoded, record);
       assert.deepEqual(encodeRecord(decoded), bytes);
@@ -76,7 +76,7 @@ test("the winning version's fields read from the encoded bytes match the decoded
       fc.integer({ min: 0, max: 8 }),
       fc.integer({ min: 990, max: 1100 }),
       (record, shift, now) => {
-        const bytes = new Uint8Array(encodedBytes(record) + shift);
+        const bytes = new Uint8Array(encodedRecordBytes(record) + shift);
         bytes.set(encodeRecord(record), shift);
         const winner = record.siblings[0];
         assert.ok(winner);
@@ -85,7 +85,7 @@ test("the winning version's fields read from the encoded bytes match the decoded
         assert.equal(winnerIsLive(bytes, shift, now), liveSiblings(record, 'latest', now).length === 1);
         assert.equal(winnerExpiresAtMs(bytes, shift), winner.expiresAtMs ?? 0);
         assert.equal(siblingCount(bytes, shift), record.siblings.length);
-        const at = winnerValueAt(bytes, shift);
+        const at = winnerValueOffset(bytes, shift);
         assert.deepEqual(bytes.slice(at, at + winnerValueBytes(bytes, shift)), winner.value);
         assert.equal(highestStampAt(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
       },
@@ -113,7 +113,7 @@ test('a blind write encoded directly gives the same bytes as recordAfterWrite an
           ...(floor % 3 === 0 ? { id: new Uint8Array(1 + size).fill(floor) } : {}),
           ...(floor % 4 === 0 ? { firstStamp: 45 + size } : {}),
         };
-        const expected = encodeRecord(writeRecord(old, version, { actor, stamp }, { lineageFloor: floor }));
+        const expected = encodeRecord(recordAfterWrite(old, version, { actor, stamp }, { lineageFloor: floor }));
         assert.deepEqual(blindWrite(old, actor, stamp, floor, version), expected);
       },
     ),
@@ -130,7 +130,7 @@ function blindWrite(
 ): Uint8Array {
   const oldBytes = old === undefined ? new Uint8Array(0) : encodeRecord(old);
   const oldAt = old === undefined ? -1 : 0;
-  const intervals = blindIntervals(oldBytes, oldAt, actor, lineageFloor);
+  const intervals = vectorLengthAfterBlindWrite(oldBytes, oldAt, actor, lineageFloor);
   const blind = {
     actor,
     stamp,
@@ -142,8 +142,8 @@ function blindWrite(
     valueBytes: version.value.length,
     type: 0 as const,
   };
-  const into = new Uint8Array(blindRecordBytes(intervals, blind));
-  const valueAt = writeBlindRecord(into, 0, oldBytes, oldAt, blind);
+  const into = new Uint8Array(blindWriteRecordBytes(intervals, blind));
+  const valueAt = encodeBlindWrite(into, 0, oldBytes, oldAt, blind);
   into.set(version.value, valueAt);
   return into;
 }
@@ -151,8 +151,8 @@ function blindWrite(
 test('the blind-write fast path declines a version vector that may need pruning', () => {
   const vector = Array.from({ length: 50 }, (_, i) => ({ actor: i + 10, since: 1, upto: 1 }));
   const record = { vector, siblings: [{ dot: { actor: 10, stamp: 1 }, value: new Uint8Array(1) }] };
-  assert.equal(blindIntervals(encodeRecord(record), 0, 1, 0), -1);
-  assert.equal(blindIntervals(encodeRecord(record), 0, 10, 0), 50);
+  assert.equal(vectorLengthAfterBlindWrite(encodeRecord(record), 0, 1, 0), -1);
+  assert.equal(vectorLengthAfterBlindWrite(encodeRecord(record), 0, 10, 0), 50);
 });
 
 test('writeExpiredAsTombstone gives the same bytes as encoding the equivalent tombstone', () => {
@@ -160,8 +160,8 @@ test('writeExpiredAsTombstone gives the same bytes as encoding the equivalent to
     fc.property(anyRecord, ({ vector, siblings }) => {
       const { expiresAtMs: _, ...version } = siblings[0] ?? assert.fail();
       const old = encodeRecord({ vector, siblings: siblings.slice(0, 1) }).slice();
-      const written = new Uint8Array(winnerValueAt(old, 0));
-      writeExpiredRecord(written, 0, old, 0);
+      const written = new Uint8Array(winnerValueOffset(old, 0));
+      writeExpiredAsTombstone(written, 0, old, 0);
       const tombstone = { ...version, tombstone: true, value: new Uint8Array(0) } as const;
       assert.deepEqual(written, encodeRecord({ vector, siblings: [tombstone] }).slice());
     }),

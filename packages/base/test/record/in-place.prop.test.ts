@@ -1,12 +1,18 @@
 /**
- * Tests that overwriting an encoded record in place gives the same bytes as `writeRecord` followed by `encodeRecord`.
+ * Tests that overwriting an encoded record in place gives the same bytes as `recordAfterWrite` followed by
+ * `encodeRecord`.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
-import { vectorEnd, rewriteBlindRecord, SeenClock, writeFirstRecord } from '@torc/base/record/in-place';
-import { highestStampAt, namesBytes, writeNames } from '@torc/base/record/single';
-import { writeRecord } from '@torc/base/record/write';
+import {
+  vectorEndOffset,
+  overwriteRecordInPlace,
+  VersionVectorScan,
+  writeInitialRecord,
+} from '@torc/base/record/in-place';
+import { highestStampAt, optionalFieldsBytes, writeOptionalFields } from '@torc/base/record/encoded-record';
+import { recordAfterWrite } from '@torc/base/record/write';
 import fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
@@ -26,8 +32,8 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
         const place = new Uint8Array(before.length + 100);
         place.set(before, 3);
         const words = new DataView(place.buffer);
-        const seen = new SeenClock();
-        seen.look(words, 3, { actor, lineageFloor });
+        const seen = new VersionVectorScan();
+        seen.scan(words, 3, { actor, lineageFloor });
         const { highest, own } = seen;
         assert.equal(highest, highestStampAt(before, 0));
         if (own < 0) return;
@@ -46,8 +52,8 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
           valueBytes,
           type: 0 as const,
         };
-        const size = vectorEnd(words, 3) + namesBytes(version) + valueBytes;
-        const valueAt = writeNames(place, rewriteBlindRecord(words, 3, own, version), version);
+        const size = vectorEndOffset(words, 3) + optionalFieldsBytes(version) + valueBytes;
+        const valueAt = writeOptionalFields(place, overwriteRecordInPlace(words, 3, own, version), version);
         place.set(value, valueAt);
         const next = {
           value,
@@ -55,7 +61,7 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
           ...(id === undefined ? {} : { id }),
           ...(firstStamp === 0 ? {} : { firstStamp }),
         };
-        const expected = encodeRecord(writeRecord(old, next, { actor, stamp }, { lineageFloor }));
+        const expected = encodeRecord(recordAfterWrite(old, next, { actor, stamp }, { lineageFloor }));
         assert.deepEqual(place.slice(3, 3 + size), Uint8Array.from(expected));
       },
     ),
@@ -69,10 +75,10 @@ test('writeInitialRecord gives the same bytes as encodeRecord, even in a buffer 
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 2 ** 32 - 1 }), time, time, (actor, stamp, expiresAtMs) => {
       const next = { value: new Uint8Array(0), expiresAtMs };
-      const expected = encodeRecord(writeRecord(undefined, next, { actor, stamp }, { lineageFloor: 0 }));
+      const expected = encodeRecord(recordAfterWrite(undefined, next, { actor, stamp }, { lineageFloor: 0 }));
       const place = new Uint8Array(100).fill(0xff);
       const rest = { lineageFloor: 0, tombstone: false, id: undefined, firstStamp: 0, valueBytes: 0, type: 0 as const };
-      const end = writeFirstRecord(new DataView(place.buffer), 3, { actor, stamp, expiresAtMs, ...rest });
+      const end = writeInitialRecord(new DataView(place.buffer), 3, { actor, stamp, expiresAtMs, ...rest });
       assert.deepEqual(place.slice(3, end), Uint8Array.from(expected));
     }),
   );

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { drawBytes, drawPatch, typedRecord } from '@torc/testkit/patches';
-import { wordsOf } from '../../src/bytes.ts';
+import { randomBytesOf, randomPatch, collectionRecord } from '@torc/testkit/patches';
+import { dataViewOf } from '../../src/bytes.ts';
 import { encodeRecord } from '../../src/record/codec.ts';
-import { MAX_PATCHED_BYTES, Patch } from '../../src/record/patch.ts';
+import { MAX_PATCHED_RECORD_BYTES, Patch } from '../../src/record/patch.ts';
 import type { Sibling, TorcRecord } from '../../src/record/record.ts';
-import { isSingleRecord } from '../../src/record/single.ts';
+import { isSingleSiblingRecord } from '../../src/record/encoded-record.ts';
 import { HASH, PAGE } from '../../src/record/value-type.ts';
 
 const STAMP = 2 ** 47 - 10;
@@ -16,17 +16,17 @@ const GUARD_BYTES = 19;
 /** Returns the patched record, and asserts that nothing outside its room was written. */
 function patched(base: TorcRecord, encoded: Uint8Array): Uint8Array | undefined {
   const record = encodeRecord(base).slice();
-  const patch = new Patch().aim(encoded, 0, encoded.length);
-  if (!patch.fits(wordsOf(record), 0, record.length)) return undefined;
+  const patch = new Patch().pointAt(encoded, 0, encoded.length);
+  if (!patch.fits(dataViewOf(record), 0, record.length)) return undefined;
   const room = new Uint8Array(patch.peakBytes + 2 * GUARD_BYTES).fill(0xee);
   room.set(record, GUARD_BYTES);
-  patch.applyTo(room, wordsOf(room), GUARD_BYTES);
+  patch.applyTo(room, dataViewOf(room), GUARD_BYTES);
   assert.ok([...room.subarray(0, GUARD_BYTES), ...room.subarray(-GUARD_BYTES)].every((byte) => byte === 0xee));
   return room.slice(GUARD_BYTES, GUARD_BYTES + patch.sizeBytes);
 }
 
 function drawBase(random: SimRandom): TorcRecord {
-  return typedRecord(random.pick([HASH, PAGE] as const), STAMP, drawBytes(random, random.below(300)));
+  return collectionRecord(random.pick([HASH, PAGE] as const), STAMP, randomBytesOf(random, random.below(300)));
 }
 
 test('applying a chain of patches gives the same bytes as encoding each resulting record', () => {
@@ -34,7 +34,7 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
   for (let chain = 0; chain < 40; chain += 1) {
     let record = drawBase(random);
     for (let step = 1; step <= 20; step += 1) {
-      const { patch, result } = drawPatch(random, record, STAMP + step);
+      const { patch, result } = randomPatch(random, record, STAMP + step);
       assert.deepEqual(patched(record, patch), encodeRecord(result).slice());
       record = result;
     }
@@ -43,20 +43,20 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
 
 test('a patch is rejected for any other base version, and for a string, tombstone or record with siblings', () => {
   const random = new SimRandom(2);
-  const base = typedRecord(HASH, STAMP, drawBytes(random, 100));
-  const { patch, result } = drawPatch(random, base, STAMP + 5);
+  const base = collectionRecord(HASH, STAMP, randomBytesOf(random, 100));
+  const { patch, result } = randomPatch(random, base, STAMP + 5);
   const winner = base.siblings[0] as Sibling;
   const { type: _, ...string } = winner;
   const ofOtherActor = { actor: 9, since: STAMP, upto: STAMP };
   const others: TorcRecord[] = [
     result,
-    typedRecord(HASH, STAMP + 1, winner.value),
-    typedRecord(PAGE, STAMP, winner.value),
+    collectionRecord(HASH, STAMP + 1, winner.value),
+    collectionRecord(PAGE, STAMP, winner.value),
     { vector: [...base.vector, ofOtherActor], siblings: [{ ...winner, dot: { actor: 9, stamp: STAMP } }] },
     { ...base, siblings: [string] },
     { ...base, siblings: [{ dot: winner.dot, firstStamp: 7, tombstone: true, value: new Uint8Array(0) }] },
     { ...base, siblings: [winner, { dot: { actor: 4, stamp: 2 }, value: new Uint8Array(0) }] },
-    typedRecord(HASH, STAMP, new Uint8Array(MAX_PATCHED_BYTES)),
+    collectionRecord(HASH, STAMP, new Uint8Array(MAX_PATCHED_RECORD_BYTES)),
   ];
   assert.notEqual(patched(base, patch), undefined);
   for (const [at, other] of others.entries()) assert.equal(patched(other, patch), undefined, `record ${at}`);
@@ -67,11 +67,11 @@ test('a corrupt patch is refused or yields a valid record', () => {
   let refused = 0;
   for (let round = 0; round < 1500; round += 1) {
     const base = drawBase(random);
-    const { patch } = drawPatch(random, base, STAMP + 1);
+    const { patch } = randomPatch(random, base, STAMP + 1);
     patch[random.below(Math.min(patch.length, 34))] = random.below(256);
     const result = patched(base, random.chance(0.2) ? patch.slice(0, random.below(patch.length)) : patch);
     if (result === undefined) refused += 1;
-    else assert.ok(isSingleRecord(result, 0, result.length));
+    else assert.ok(isSingleSiblingRecord(result, 0, result.length));
   }
   assert.ok(refused > 300 && refused < 1400, `${refused} were refused`);
 });

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { covers } from '@torc/base/record/version-vector';
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { mergeRecords } from '@torc/base/record/merge';
-import { PRUNE_ABOVE_ENTRIES, PRUNE_OLDER_MS } from '@torc/base/record/prune';
+import { PRUNE_THRESHOLD_ENTRIES, PRUNE_MIN_AGE_MS } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
-import { writeRecord } from '@torc/base/record/write';
+import { recordAfterWrite } from '@torc/base/record/write';
 
-const DAY = PRUNE_OLDER_MS * STAMPS_PER_MS;
+const DAY = PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
 const ACTORS = 60;
 const value = (n: number): Uint8Array => Uint8Array.of(n);
 
@@ -18,7 +18,7 @@ const value = (n: number): Uint8Array => Uint8Array.of(n);
 function sixtyWrites(gap: number): TorcRecord {
   let record: TorcRecord | undefined;
   for (let n = 1; n <= ACTORS; n += 1) {
-    record = writeRecord(record, { value: value(n) }, { actor: n, stamp: n * gap }, { lineageFloor: 0 });
+    record = recordAfterWrite(record, { value: value(n) }, { actor: n, stamp: n * gap }, { lineageFloor: 0 });
   }
   return record as TorcRecord;
 }
@@ -29,7 +29,7 @@ test('a version vector of 60 entries is not pruned while no entry is older than 
 
 test('a version vector of 60 entries written a day apart is pruned to the newest 50', () => {
   const record = sixtyWrites(DAY + 1);
-  assert.equal(record.vector.length, PRUNE_ABOVE_ENTRIES);
+  assert.equal(record.vector.length, PRUNE_THRESHOLD_ENTRIES);
   assert.deepEqual(
     record.vector.map(({ actor }) => actor),
     Array.from({ length: 50 }, (_, i) => i + 11),
@@ -38,18 +38,23 @@ test('a version vector of 60 entries written a day apart is pruned to the newest
 
 test('a version vector with exactly 50 entries is not pruned, however old they are', () => {
   let record: TorcRecord | undefined;
-  for (let n = 1; n <= PRUNE_ABOVE_ENTRIES; n += 1) {
-    record = writeRecord(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0 });
+  for (let n = 1; n <= PRUNE_THRESHOLD_ENTRIES; n += 1) {
+    record = recordAfterWrite(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0 });
   }
-  assert.equal(record?.vector.length, PRUNE_ABOVE_ENTRIES);
+  assert.equal(record?.vector.length, PRUNE_THRESHOLD_ENTRIES);
 });
 
 test('a version vector entry that covers a current sibling is never pruned', () => {
-  let record = writeRecord(undefined, { value: value(1) }, { actor: 1, stamp: 1 }, { lineageFloor: 0 });
+  let record = recordAfterWrite(undefined, { value: value(1) }, { actor: 1, stamp: 1 }, { lineageFloor: 0 });
   for (let n = 2; n <= ACTORS; n += 1) {
     // The context omits the first write, so the first write remains a sibling.
     const context = record.vector.filter(({ actor }) => actor !== 1);
-    record = writeRecord(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0, context });
+    record = recordAfterWrite(
+      record,
+      { value: value(n) },
+      { actor: n, stamp: n * (DAY + 1) },
+      { lineageFloor: 0, context },
+    );
   }
   assert.equal(record.siblings.length, 2);
   for (const sibling of record.siblings) assert.ok(covers(record.vector, sibling.dot));
@@ -59,7 +64,7 @@ test('pruning happens on new writes only: merge never prunes', () => {
   const a = sixtyWrites(DAY + 1);
   const old = { actor: 900, since: 1, upto: 1 };
   const padded = { ...a, vector: [...a.vector, old] };
-  assert.equal(mergeRecords(padded, a).vector.length, PRUNE_ABOVE_ENTRIES + 1);
+  assert.equal(mergeRecords(padded, a).vector.length, PRUNE_THRESHOLD_ENTRIES + 1);
 });
 
 test('a pruned and an unpruned replica have the same siblings, before and after merging', () => {
@@ -67,7 +72,7 @@ test('a pruned and an unpruned replica have the same siblings, before and after 
   let pruned: TorcRecord | undefined;
   for (let n = 1; n <= ACTORS; n += 1) {
     const dot = { actor: n, stamp: n * (DAY + 1) };
-    pruned = writeRecord(pruned, { value: value(n) }, dot, { lineageFloor: 0 });
+    pruned = recordAfterWrite(pruned, { value: value(n) }, dot, { lineageFloor: 0 });
     // The other replica only merges, so its vector keeps every entry.
     unpruned = unpruned === undefined ? pruned : mergeRecords(unpruned, pruned);
   }
@@ -83,7 +88,7 @@ test('a pruned and an unpruned replica have the same siblings, before and after 
 
 test('a version pruned from the vector can reappear as a false sibling, but does not win', () => {
   const record = sixtyWrites(DAY + 1);
-  const first = writeRecord(undefined, { value: value(1) }, { actor: 1, stamp: DAY + 1 }, { lineageFloor: 0 });
+  const first = recordAfterWrite(undefined, { value: value(1) }, { actor: 1, stamp: DAY + 1 }, { lineageFloor: 0 });
   const merged = mergeRecords(record, first);
   assert.deepEqual(
     merged.siblings.map((s) => s.value[0]),

@@ -5,7 +5,7 @@ import { InvariantError } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { decodeVector, encodeVector, INTERVAL_BYTES, MAX_INTERVALS } from '@torc/base/record/vector-codec';
-import { encodeRecord, WINNER_BYTES } from '@torc/base/record/codec';
+import { encodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import fc from 'fast-check';
 import { anyVector, anyRecord } from './arbitrary.ts';
 
@@ -38,7 +38,7 @@ test('a standalone version vector encodes its intervals as a record does', () =>
   fc.assert(
     fc.property(anyRecord, (record) => {
       const bytes = encodeVector(record.vector);
-      const inRecord = encodeRecord(record).subarray(WINNER_BYTES, WINNER_BYTES + bytes.length - 1);
+      const inRecord = encodeRecord(record).subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + bytes.length - 1);
       assert.deepEqual(bytes.subarray(1), inRecord);
     }),
   );

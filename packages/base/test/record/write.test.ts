@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { covers, type VersionVector } from '@torc/base/record/version-vector';
-import { liveSiblings } from '@torc/base/record/fate';
+import { liveSiblings } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { writeRecord } from '@torc/base/record/write';
+import { recordAfterWrite } from '@torc/base/record/write';
 import { InvariantError } from '@torc/base/assert';
 
 const SX = 1;
@@ -26,7 +26,7 @@ function put(
   context?: VersionVector,
 ): TorcRecord {
   const options = { lineageFloor: 0, ...(context === undefined ? {} : { context }) };
-  return writeRecord(local, { value: bytes(value) }, { actor, stamp }, options);
+  return recordAfterWrite(local, { value: bytes(value) }, { actor, stamp }, options);
 }
 
 const d1 = put(undefined, SX, 1, 'D1');
@@ -94,10 +94,10 @@ test('a node that has lost one of its own writes does not supersede it with a ne
   const atSy = mergeRecords(d2, lost);
   // Node Sx restarts with only the record `d2`. Its lineage floor is above every timestamp that it may have used.
   const options = { lineageFloor: 8 };
-  const after = writeRecord(d2, { value: bytes('after') }, { actor: SX, stamp: 9 }, options);
+  const after = recordAfterWrite(d2, { value: bytes('after') }, { actor: SX, stamp: 9 }, options);
   assert.deepEqual(values(mergeRecords(atSy, after)), ['after', 'lost']);
   // Without the floor, the new version vector covers the write that Sx lost, and the merge drops that acknowledged
   // write.
-  const unsafe = writeRecord(d2, { value: bytes('after') }, { actor: SX, stamp: 9 }, { lineageFloor: 0 });
+  const unsafe = recordAfterWrite(d2, { value: bytes('after') }, { actor: SX, stamp: 9 }, { lineageFloor: 0 });
   assert.deepEqual(values(mergeRecords(atSy, unsafe)), ['after']);
 });

@@ -2,7 +2,7 @@
 import { addressOf } from '@torc/client/connection/redis-url';
 import type { AutoscaleStatus, Observation } from '@torc/server/autoscale/autoscale-settings';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import { ask, type Asked, askStatus } from '../ask-node.ts';
+import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the timeout with which the queried member in turn queries the other members. */
 const WAIT_MS = 10_000;
@@ -11,13 +11,13 @@ const WAIT_MS = 10_000;
  * Fetches the autoscaler's status from the member that runs the autoscaler. If no member runs it, returns the status
  * reported by the node that the command connected to.
  */
-export async function askRunner(asked: Asked): Promise<AutoscaleStatus> {
-  const status = await askMember<AutoscaleStatus>(asked);
+export async function askAutoscalerStatus(endpoint: NodeEndpoint): Promise<AutoscaleStatus> {
+  const status = await askMember<AutoscaleStatus>(endpoint);
   if (status.runner === null || status.runner === status.node) return status;
-  const place = (await askStatus(asked)).places?.[status.runner];
+  const place = (await askStatus(endpoint)).places?.[status.runner];
   try {
     if (place === undefined) throw new AskError('its address is not known');
-    return await askMember<AutoscaleStatus>({ ...asked, host: place.host, port: place.respPort });
+    return await askMember<AutoscaleStatus>({ ...endpoint, host: place.host, port: place.respPort });
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     throw new AskError(
@@ -27,13 +27,13 @@ export async function askRunner(asked: Asked): Promise<AutoscaleStatus> {
   }
 }
 
-export function askLoad(asked: Asked): Promise<Observation> {
-  return askMember(asked, 'LOOK');
+export function askAutoscalerInputs(endpoint: NodeEndpoint): Promise<Observation> {
+  return askMember(endpoint, 'LOOK');
 }
 
-async function askMember<T>(asked: Asked, ...words: readonly string[]): Promise<T> {
-  const answer = replyText(await ask(asked, ['TORC.AUTOSCALE', ...words], WAIT_MS));
+async function askMember<T>(endpoint: NodeEndpoint, ...words: readonly string[]): Promise<T> {
+  const answer = replyText(await askNode(endpoint, ['TORC.AUTOSCALE', ...words], WAIT_MS));
   if (!answer.startsWith('-')) return JSON.parse(answer) as T;
   const next = answer.startsWith('-ERR unknown command') ? 'connect to a member that runs this release of Torc' : '';
-  throw new AskError(`${addressOf(asked.host, asked.port)} refused: ${answer.slice(1)}`, next);
+  throw new AskError(`${addressOf(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`, next);
 }

@@ -1,36 +1,36 @@
 /** Formats the autoscaler's decisions and policy. */
 import {
   type DecisionRecord,
-  type Direction,
+  type ScalingRule,
   type Policy,
   SIGNALS,
   signalText,
 } from '@torc/server/autoscale/autoscale-settings';
-import { verdictText } from '@torc/server/autoscale/verdict-text';
-import { figure, renderTable } from '../table.ts';
+import { decisionText } from '@torc/server/autoscale/decision-text';
+import { numericCell, renderTable } from '../table.ts';
 
 export function decisionLine(record: DecisionRecord): string {
   const { inputs, timeMs } = record;
   const signals = SIGNALS.map((signal) => signalText(signal, inputs[signal])).join(', ');
-  return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${verdictText(record)}\n`;
+  return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${decisionText(record)}\n`;
 }
 
 export function decisionsTable(records: readonly DecisionRecord[]): string {
-  const percent = (share: number): ReturnType<typeof figure> => figure(`${Math.round(100 * share)} %`);
+  const percent = (share: number): ReturnType<typeof numericCell> => numericCell(`${Math.round(100 * share)} %`);
   const rows = records.map((record) => ({
     'TIME (UTC)': timeText(record.timeMs),
     NODES: record.inputs.nodes,
     DISK: percent(record.inputs.disk),
     'EVENT LOOP': percent(record.inputs.eventLoop),
-    'P99 MS': figure(record.inputs.p99Ms.toFixed(1)),
+    'P99 MS': numericCell(record.inputs.p99Ms.toFixed(1)),
     'COMMANDS/S': record.inputs.commands,
-    DECISION: verdictText(record),
+    DECISION: decisionText(record),
   }));
   return renderTable(rows);
 }
 
 export function policyText({ grow, maxNodes, minNodes, shrink }: Policy): string {
-  const rule = ({ forMs, thresholds }: Direction, side: string, word: string): string => {
+  const rule = ({ forMs, thresholds }: ScalingRule, side: string, word: string): string => {
     const signals = SIGNALS.flatMap((signal) => {
       const value = thresholds[signal];
       return value === undefined ? [] : [signalText(signal, value)];

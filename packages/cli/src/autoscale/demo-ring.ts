@@ -8,12 +8,12 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { childEnvironment } from '@torc/server/process/child-environment';
 import { stopNode } from '@torc/server/autoscale/process-provider';
-import { liveHolder } from '@torc/server/directory/lock-holder';
+import { liveHolderPid } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
 import { AskError } from '@torc/server/net/ask-server';
-import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
+import { GC_FLAGS } from '@torc/server/process/relaunch';
 
-export const DEMO_NODES = { least: 3, most: 5 } as const;
+export const DEMO_NODES = { min: 3, max: 5 } as const;
 
 const NODE_FLAGS = ['--memory', '64mb'];
 const START_MS = 60_000;
@@ -22,15 +22,15 @@ const START_MS = 60_000;
  * lock.
  */
 const LATE_START_MS = 10_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /**
  * Returns the demo's autoscaling policy. It scales on the command rate, because the nodes share one machine's CPUs and
  * adding nodes would not lower event-loop utilization. Its intervals are seconds where a real policy would use minutes.
  */
 function policyFile(firstPort: number): string {
-  return `min-nodes = ${DEMO_NODES.least}
-max-nodes = ${DEMO_NODES.most}
+  return `min-nodes = ${DEMO_NODES.min}
+max-nodes = ${DEMO_NODES.max}
 every = "1s"
 
 [grow]
@@ -62,21 +62,12 @@ export class DemoRing {
   /** Resolves once the initial members have joined each other. Rejects with an `AskError` if one fails to start. */
   async start(main: string, port: number, stop: AbortSignal): Promise<void> {
     const policy = join(this.folder, 'policy.toml');
-    writeFileSync(policy, policyFile(port + DEMO_NODES.least));
-    const names = Array.from({ length: DEMO_NODES.least }, (_, at) => `n${at + 1}`);
+    writeFileSync(policy, policyFile(port + DEMO_NODES.min));
+    const names = Array.from({ length: DEMO_NODES.min }, (_, at) => `n${at + 1}`);
     const peers = names.map((name, at) => `${name}=127.0.0.1:${port + at + PEER_PORT_OFFSET}`).join();
     for (const name of names) {
       const own = ['--bootstrap', '--node', name, '--peers', peers, '--data', join(this.folder, name)];
-      const args = [
-        ...COLLECTOR_FLAGS,
-        ...process.execArgv,
-        main,
-        'start',
-        ...own,
-        '--autoscale',
-        policy,
-        ...NODE_FLAGS,
-      ];
+      const args = [...GC_FLAGS, ...process.execArgv, main, 'start', ...own, '--autoscale', policy, ...NODE_FLAGS];
       const log = openSync(this.#logOf(name), 'w');
       // The IPC channel makes the node exit if this process dies. The node runs in its own process group, so that
       // Ctrl-C in the terminal does not reach it.
@@ -88,11 +79,11 @@ export class DemoRing {
       closeSync(log);
     }
     const untilMs = performance.now() + START_MS;
-    while (!stop.aborted && !names.every((name) => this.#said(name).includes('torc joined'))) {
+    while (!stop.aborted && !names.every((name) => this.#readLog(name).includes('torc joined'))) {
       const [ended] = [...this.#founders].find(([, child]) => !isRunning(child)) ?? [];
       const why =
         ended &&
-        this.#said(ended)
+        this.#readLog(ended)
           .trim()
           .split('\n')
           .at(-1)
@@ -100,7 +91,7 @@ export class DemoRing {
       if (ended !== undefined) throw new AskError(`${ended} did not start: ${why}`);
       if (performance.now() > untilMs)
         throw new AskError(`the nodes did not connect to each other within ${START_MS / 1000} s`);
-      await sleep(LOOK_MS);
+      await sleep(POLL_MS);
     }
   }
 
@@ -112,7 +103,7 @@ export class DemoRing {
     const running = [...this.#founders.values()].filter(isRunning);
     for (const child of running) child.kill('SIGKILL');
     await Promise.all(running.map((child) => once(child, 'exit')));
-    const added = Array.from({ length: DEMO_NODES.most - DEMO_NODES.least }, (_, at) => `auto-${at + 1}`);
+    const added = Array.from({ length: DEMO_NODES.max - DEMO_NODES.min }, (_, at) => `auto-${at + 1}`);
     await Promise.all([...this.#founders.keys(), ...added].map((name) => this.#stopNode(name)));
     if (!keepsLogs) rmSync(this.folder, { recursive: true, force: true });
   }
@@ -120,9 +111,9 @@ export class DemoRing {
   async #stopNode(name: string): Promise<void> {
     const data = join(this.folder, name);
     const isStarting = (): boolean =>
-      !this.#founders.has(name) && existsSync(this.#logOf(name)) && !/^torc( removed|:)/m.test(this.#said(name));
+      !this.#founders.has(name) && existsSync(this.#logOf(name)) && !/^torc( removed|:)/m.test(this.#readLog(name));
     const untilMs = performance.now() + LATE_START_MS;
-    while (isStarting() && liveHolder(data) === undefined && performance.now() < untilMs) await sleep(LOOK_MS);
+    while (isStarting() && liveHolderPid(data) === undefined && performance.now() < untilMs) await sleep(POLL_MS);
     await stopNode(data);
   }
 
@@ -130,7 +121,7 @@ export class DemoRing {
     return join(this.folder, `${name}.log`);
   }
 
-  #said(name: string): string {
+  #readLog(name: string): string {
     return readFileSync(this.#logOf(name), 'utf8');
   }
 }

@@ -5,21 +5,21 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
-import { verdictText } from '@torc/server/autoscale/verdict-text';
-import type { Asked } from '../ask-node.ts';
-import { connectTo, FAILED } from '../keys/with-store.ts';
+import { decisionText } from '@torc/server/autoscale/decision-text';
+import type { NodeEndpoint } from '../ask-node.ts';
+import { connectTo, EXIT_FAILED } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { askRunner } from './ask-autoscaler.ts';
-import { CheckedLoad } from './checked-load.ts';
+import { askAutoscalerStatus } from './ask-autoscaler.ts';
+import { VerifyingLoad } from './verifying-load.ts';
 import { DEMO_NODES, DemoRing } from './demo-ring.ts';
 
 const PHASES = [
-  { says: 'The load rises', rate: 600, nodes: DEMO_NODES.most },
-  { says: 'The load falls', rate: 50, nodes: DEMO_NODES.least },
+  { says: 'The load rises', rate: 600, nodes: DEMO_NODES.max },
+  { says: 'The load falls', rate: 50, nodes: DEMO_NODES.min },
 ] as const;
 
 const PHASE_MS = 300_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 export interface DemoOptions {
   readonly main: string;
@@ -59,12 +59,12 @@ export async function runDemo({ main, port, json }: DemoOptions): Promise<number
     say(`Starting three nodes on ports ${port} and up. Their policy and logs are in ${ring.folder}.`);
     await ring.start(main, port, stop.signal);
     const result = stop.signal.aborted ? undefined : await play(port, stop.signal, say);
-    if (result === undefined) return FAILED;
+    if (result === undefined) return EXIT_FAILED;
     if (json) printJson(result);
     for (const line of summaryOf(result)) say(line);
     keepsLogs = !result.hasFollowed || result.failed + result.lost > 0;
     if (keepsLogs) process.stderr.write(`torc: the demo failed; its logs are kept in ${ring.folder}\n`);
-    return keepsLogs ? FAILED : 0;
+    return keepsLogs ? EXIT_FAILED : 0;
   } finally {
     await ring.stop(keepsLogs);
   }
@@ -72,9 +72,9 @@ export async function runDemo({ main, port, json }: DemoOptions): Promise<number
 
 /** Runs all load phases. Returns `undefined` if interrupted. */
 async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResult | undefined> {
-  const asked = { host: '127.0.0.1', port, credentials: {} };
-  const store = await connectTo(asked);
-  const load = new CheckedLoad(store);
+  const endpoint = { host: '127.0.0.1', port, credentials: {} };
+  const store = await connectTo(endpoint);
+  const load = new VerifyingLoad(store);
   const over = new AbortController();
   const running = load.run(over.signal);
   const decisions: DecisionRecord[] = [];
@@ -84,7 +84,7 @@ async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResu
       if (!hasFollowed) break;
       say(`${says} to ${rate} requests a second.`);
       load.rate = rate;
-      hasFollowed = await watch(asked, nodes, decisions, stop, say);
+      hasFollowed = await watch(endpoint, nodes, decisions, stop, say);
     }
     over.abort();
     await running;
@@ -102,19 +102,20 @@ async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResu
 
 /** Prints decisions until the ring has settled at `nodes` members. Returns false on timeout or interruption. */
 async function watch(
-  asked: Asked,
+  endpoint: NodeEndpoint,
   nodes: number,
   seen: DecisionRecord[],
   stop: AbortSignal,
   say: Say,
 ): Promise<boolean> {
   const untilMs = performance.now() + PHASE_MS;
-  for (; !stop.aborted && performance.now() < untilMs; await sleep(LOOK_MS)) {
-    const told = (await askRunner(asked)).own?.decisions ?? [];
+  for (; !stop.aborted && performance.now() < untilMs; await sleep(POLL_MS)) {
+    const told = (await askAutoscalerStatus(endpoint)).own?.decisions ?? [];
     for (const record of told.filter(({ timeMs }) => timeMs > (seen.at(-1)?.timeMs ?? 0))) {
       const { inputs, reason } = record;
       const isNews = reason !== seen.at(-1)?.reason && reason !== 'paused';
-      if (isNews) say(`  ${inputs.nodes} nodes, ${String(inputs.commands).padStart(3)}/s each  ${verdictText(record)}`);
+      if (isNews)
+        say(`  ${inputs.nodes} nodes, ${String(inputs.commands).padStart(3)}/s each  ${decisionText(record)}`);
       seen.push(record);
     }
     const last = seen.at(-1)?.inputs;

@@ -10,13 +10,13 @@ import { randomBytes } from 'node:crypto';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { groupBy } from '@torc/base/group-by';
-import { type Block, rawBytesOf, unpackBlocks } from '@torc/server/backup/block';
+import { type CompressedBlock, rawBytesOf, unpackBlocks } from '@torc/server/backup/block';
 import { BackupError, DamagedBackup } from './backup-error.ts';
-import { type Manifest, type Part, parseManifest, sha256Of, totalOf } from './manifest.ts';
-import type { StoredFile, Target } from './target.ts';
+import { type Manifest, type BackupPart, parseManifest, sha256Of, sumBy } from './manifest.ts';
+import type { StoredFile, BackupTarget } from './target.ts';
 
-export const MANIFEST = 'manifest';
-export const RUNNING = 'running';
+export const MANIFEST_FILE = 'manifest';
+export const RUNNING_MARKER_FILE = 'running';
 
 /** A running backup rewrites its file `running` at this interval. */
 export const HEARTBEAT_MS = 60_000;
@@ -24,29 +24,31 @@ export const HEARTBEAT_MS = 60_000;
 const ID = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{6}$/;
 const FILE = /\/(manifest|running|\d+\.(data|index))(\.tmp)?$/;
 
-export interface Folder {
+export interface FolderListing {
   readonly id: string;
   readonly state: 'complete' | 'unfinished' | 'no-manifest';
   readonly files: readonly StoredFile[];
 }
 
-export type PartSource = Pick<Archive, 'read' | 'pathOf'>;
+export type PartSource = Pick<BackupArchive, 'read' | 'pathOf'>;
 
-export class Archive {
-  readonly target: Target;
+export class BackupArchive {
+  readonly target: BackupTarget;
 
-  constructor(target: Target) {
+  constructor(target: BackupTarget) {
     this.target = target;
   }
 
   /** Lists the folders, oldest first. Files that Torc did not write are omitted. */
-  async folders(): Promise<Folder[]> {
+  async folders(): Promise<FolderListing[]> {
     const all = (await this.target.list(ID)).filter(({ name }) => FILE.test(name));
-    const folders = [...groupBy(all, ({ name }) => name.slice(0, name.indexOf('/')))].map(([id, files]): Folder => {
-      const has = (file: string): boolean => files.some(({ name }) => name === `${id}/${file}`);
-      const isUnfinished = has(RUNNING) || has(`${RUNNING}.tmp`);
-      return { id, files, state: has(MANIFEST) ? 'complete' : isUnfinished ? 'unfinished' : 'no-manifest' };
-    });
+    const folders = [...groupBy(all, ({ name }) => name.slice(0, name.indexOf('/')))].map(
+      ([id, files]): FolderListing => {
+        const has = (file: string): boolean => files.some(({ name }) => name === `${id}/${file}`);
+        const isUnfinished = has(RUNNING_MARKER_FILE) || has(`${RUNNING_MARKER_FILE}.tmp`);
+        return { id, files, state: has(MANIFEST_FILE) ? 'complete' : isUnfinished ? 'unfinished' : 'no-manifest' };
+      },
+    );
     return folders.sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
@@ -69,7 +71,7 @@ export class Archive {
 
   /** Yields the manifests that can be read, newest first. `onDamaged` receives a message for each other one. */
   async *intactManifests(
-    folders: readonly Folder[],
+    folders: readonly FolderListing[],
     onDamaged: (message: string) => void,
   ): AsyncGenerator<Manifest, void> {
     for (const { id } of folders.filter(({ state }) => state === 'complete').reverse()) {
@@ -83,32 +85,32 @@ export class Archive {
   }
 
   async manifest(id: string): Promise<Manifest> {
-    const name = `${id}/${MANIFEST}`;
+    const name = `${id}/${MANIFEST_FILE}`;
     const manifest = parseManifest(await this.#get(name), this.pathOf(name));
     if (manifest.id !== id) throw new DamagedBackup(`${this.pathOf(name)} belongs to the backup ${manifest.id}`);
     return manifest;
   }
 
-  async write(name: string, blocks: readonly Block[]): Promise<Part> {
+  async write(name: string, blocks: readonly CompressedBlock[]): Promise<BackupPart> {
     const chunks = blocks.flatMap(([rawBytes, compressed]) => {
       const header = new ByteWriter(32);
       header.varint(rawBytes);
       header.varint(compressed.length);
       return [header.written, compressed];
     });
-    const [sizeBytes, sha256] = [totalOf(chunks, ({ length }) => length), sha256Of(...chunks)];
+    const [sizeBytes, sha256] = [sumBy(chunks, ({ length }) => length), sha256Of(...chunks)];
     await this.target.put(name, chunks);
     return { name, sizeBytes, rawBytes: rawBytesOf(blocks), sha256 };
   }
 
   /** Returns the uncompressed contents of a part, or rejects with a `DamagedBackup`. */
-  async read({ name, sizeBytes, sha256 }: Part): Promise<Uint8Array> {
+  async read({ name, sizeBytes, sha256 }: BackupPart): Promise<Uint8Array> {
     const bytes = await this.#get(name);
     const damaged = (problem: string): Error => new DamagedBackup(`${this.pathOf(name)} is damaged: ${problem}`);
     if (bytes.length !== sizeBytes) throw damaged(`it has ${bytes.length} bytes instead of ${sizeBytes}`);
     if (sha256Of(bytes) !== sha256) throw damaged('its checksum does not match');
     const reader = new ByteReader(this.pathOf(name), bytes);
-    const blocks: Block[] = [];
+    const blocks: CompressedBlock[] = [];
     while (!reader.isDone) blocks.push([reader.varint(), reader.raw(reader.varint())]);
     return unpackBlocks(blocks);
   }
@@ -125,14 +127,14 @@ export class Archive {
 }
 
 /** Returns an id that sorts after all existing ones, even if this machine's clock is behind. */
-export function newId(folders: readonly Folder[], nowMs: number): string {
+export function newBackupId(folders: readonly FolderListing[], nowMs: number): string {
   const newestMs = Date.parse(folders.at(-1)?.id.replace(ID, '$1-$2-$3T$4:$5:$6Z') ?? '') || 0;
   const time = new Date(Math.max(nowMs, newestMs + 1000)).toISOString().replaceAll(/[-:]|\.\d+/g, '');
   return `${time}-${randomBytes(3).toString('hex')}`;
 }
 
 /** Returns a test for whether a part is among the listed files, with its full size. */
-export function presentIn(folders: readonly Folder[]): (part: Part) => boolean {
+export function partPresenceCheck(folders: readonly FolderListing[]): (part: BackupPart) => boolean {
   const sizes = new Map(folders.flatMap(({ files }) => files.map(({ name, sizeBytes }) => [name, sizeBytes])));
   return ({ name, sizeBytes }) => sizes.get(name) === sizeBytes;
 }

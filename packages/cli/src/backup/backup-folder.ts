@@ -1,15 +1,15 @@
 /** The folder of a backup that is being created. It ends up with a manifest and the parts that this names, or empty. */
-import { type Archive, HEARTBEAT_MS, MANIFEST, presentIn, RUNNING } from './archive.ts';
+import { type BackupArchive, HEARTBEAT_MS, MANIFEST_FILE, partPresenceCheck, RUNNING_MARKER_FILE } from './archive.ts';
 import { BackupError } from './backup-error.ts';
-import { type Manifest, manifestBytes, partsOf } from './manifest.ts';
+import { type Manifest, encodeManifest, partsOf } from './manifest.ts';
 
 export class BackupFolder {
   readonly id: string;
-  readonly #archive: Archive;
+  readonly #archive: BackupArchive;
   readonly #note: (line: string) => void;
   #partCount = 0;
 
-  constructor(archive: Archive, id: string, note: (line: string) => void) {
+  constructor(archive: BackupArchive, id: string, note: (line: string) => void) {
     this.id = id;
     this.#archive = archive;
     this.#note = note;
@@ -23,7 +23,7 @@ export class BackupFolder {
   /** Runs `writeParts` while the file `running` keeps `torc backup prune` away, and stores the resulting manifest. */
   async fill(writeParts: () => Promise<Manifest>): Promise<Manifest> {
     const mark = (): Promise<void> =>
-      this.#archive.target.put(`${this.id}/${RUNNING}`, [Buffer.from(`${new Date().toISOString()}\n`)]);
+      this.#archive.target.put(`${this.id}/${RUNNING_MARKER_FILE}`, [Buffer.from(`${new Date().toISOString()}\n`)]);
     let marked = mark();
     await marked;
     const heartbeat = setInterval(() => {
@@ -45,13 +45,13 @@ export class BackupFolder {
   async #commit(manifest: Manifest): Promise<string[]> {
     const archive = this.#archive;
     const parts = partsOf(manifest.shares);
-    const isPresent = presentIn(await archive.folders());
+    const isPresent = partPresenceCheck(await archive.folders());
     const lost = parts.find((part) => !isPresent(part));
     if (lost !== undefined) {
       throw new BackupError(`${archive.pathOf(lost.name)} was deleted during the backup: run it again`);
     }
-    await archive.target.put(`${this.id}/${MANIFEST}`, [manifestBytes(manifest)]);
-    return [`${this.id}/${MANIFEST}`, ...parts.map(({ name }) => name)];
+    await archive.target.put(`${this.id}/${MANIFEST_FILE}`, [encodeManifest(manifest)]);
+    return [`${this.id}/${MANIFEST_FILE}`, ...parts.map(({ name }) => name)];
   }
 
   /**
@@ -60,7 +60,7 @@ export class BackupFolder {
    */
   async #deleteAllBut(kept: readonly string[]): Promise<void> {
     const { target } = this.#archive;
-    const [manifest, running] = [`${this.id}/${MANIFEST}`, `${this.id}/${RUNNING}`];
+    const [manifest, running] = [`${this.id}/${MANIFEST_FILE}`, `${this.id}/${RUNNING_MARKER_FILE}`];
     const skipped = new Set([...kept, running]);
     try {
       if (!skipped.has(manifest)) await target.delete(manifest);

@@ -1,8 +1,8 @@
 /** Checks that shares cover a part of the key space. A gap would lose keys, and an overlap would mix two snapshots. */
-import type { Share } from '@torc/server/backup/share';
+import type { BackupPartition } from '@torc/server/backup/backup-partition';
 
 /** Whether each position of each database of `whole` is in exactly one of the pieces, and nothing else is. */
-export function coversExactly(pieces: readonly Share[], whole: Share): boolean {
+export function coversKeyRangeExactly(pieces: readonly BackupPartition[], whole: BackupPartition): boolean {
   if (pieces.some(({ databases }) => databases.some((db) => !whole.databases.includes(db)))) return false;
   const ascending = pieces.toSorted((a, b) => a.first - b.first);
   return whole.databases.every((db) => {
@@ -16,6 +16,6 @@ export function coversExactly(pieces: readonly Share[], whole: Share): boolean {
   });
 }
 
-export function overlap(a: Share, b: Share): boolean {
+export function sharesOverlap(a: BackupPartition, b: BackupPartition): boolean {
   return a.first <= b.last && b.first <= a.last && a.databases.some((db) => b.databases.includes(db));
 }

@@ -1,17 +1,17 @@
 /** `torc backup create`: checks that the location belongs to the store, copies every share, and writes the manifest. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Plan } from '@torc/server/admin/backup-plan';
-import { shareName } from '@torc/server/backup/share';
+import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { packageVersion } from '../version.ts';
-import type { WorkState } from '../work-progress.ts';
-import { readLibraries, readUsers } from './access.ts';
-import { type Archive, newId, presentIn } from './archive.ts';
+import type { ProgressState } from '../work-progress.ts';
+import { readLibraries, readUsers } from './users-and-libraries.ts';
+import { type BackupArchive, newBackupId, partPresenceCheck } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { type Manifest, partsOf, type StoredShare, totalOf } from './manifest.ts';
-import { type NodeLink, withRetries } from './node-link.ts';
+import { type Manifest, partsOf, type StoredPartition, sumBy } from './manifest.ts';
+import { type NodeConnections, withRetries } from './node-connections.ts';
 import { StoreCopy } from './store-copy.ts';
-import { type Claim, claimAfter, otherStoreText, soleClaim } from './store-id.ts';
+import { type LocationOwner, ownerForNextBackup, wrongStoreMessage, exclusiveOwner } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
 const MAX_LAYERS = 16;
@@ -29,32 +29,36 @@ export interface CreateOptions {
 }
 
 export class BackupCreation {
-  readonly #link: NodeLink;
-  readonly #archive: Archive;
+  readonly #link: NodeConnections;
+  readonly #archive: BackupArchive;
   readonly #options: CreateOptions;
   #copy: StoreCopy | undefined;
 
-  constructor(link: NodeLink, archive: Archive, options: CreateOptions) {
+  constructor(link: NodeConnections, archive: BackupArchive, options: CreateOptions) {
     this.#link = link;
     this.#archive = archive;
     this.#options = options;
   }
 
-  get progress(): WorkState {
+  get progress(): ProgressState {
     return this.#copy?.progress ?? { doneBytes: 0 };
   }
 
   async run(): Promise<Manifest> {
     const startedMs = Date.now();
     const plan = await this.#planAfterHints();
-    const folder = new BackupFolder(this.#archive, newId(await this.#archive.folders(), startedMs), this.#options.note);
+    const folder = new BackupFolder(
+      this.#archive,
+      newBackupId(await this.#archive.folders(), startedMs),
+      this.#options.note,
+    );
     const manifest = await folder.fill(() => this.#writeParts(plan, folder, startedMs));
-    if (Object.keys(plan.hints).length === 0) await this.#link.tellAll(plan, ['TORC.BACKUP', 'DONE']);
+    if (Object.keys(plan.hints).length === 0) await this.#link.broadcast(plan, ['TORC.BACKUP', 'DONE']);
     return manifest;
   }
 
   /** A hint that is delivered before the first snapshot is in the backup. Later deliveries may or may not be. */
-  async #planAfterHints(): Promise<Plan> {
+  async #planAfterHints(): Promise<BackupPlan> {
     let plan = await this.#link.firstPlan();
     for (let pauses = 0; pauses < HINT_PAUSES && Object.keys(plan.hints).length > 0; pauses += 1) {
       await sleep(HINT_PAUSE_MS);
@@ -63,19 +67,19 @@ export class BackupCreation {
     return plan;
   }
 
-  async #writeParts(plan: Plan, folder: BackupFolder, startedMs: number): Promise<Manifest> {
+  async #writeParts(plan: BackupPlan, folder: BackupFolder, startedMs: number): Promise<Manifest> {
     const [link, archive] = [this.#link, this.#archive];
     const { isFull = false, verifies = false, note } = this.#options;
     const newest = await archive.newestIntact(note);
-    const claim = this.#claim(plan, newest);
-    await link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(claim.storeId)]);
+    const owner = this.#ownerOf(plan, newest);
+    await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(owner.storeId)]);
     const { storeIds: idsBefore } = await withRetries(() => link.plan());
     const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readLibraries(link)]));
     const base = isFull ? undefined : newest;
     this.#copy = new StoreCopy({ link, archive, folder, verifies, note }, plan, await this.#extensibleShares(base));
     const shares = await this.#copy.run();
     requireSameStore(plan.clusterId, idsBefore, await withRetries(() => link.plan()));
-    const keysIn = (db: number): number => totalOf(shares, ({ keys }) => keys[db] ?? 0);
+    const keysIn = (db: number): number => sumBy(shares, ({ keys }) => keys[db] ?? 0);
     const databases = this.#copy.plan.databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
     const { clusterId, hints, unreachable } = plan;
     const head = {
@@ -85,32 +89,32 @@ export class BackupCreation {
       finishedMs: Date.now(),
       release: packageVersion(),
     };
-    return { ...head, clusterId, ...claim, databases, users, libraries, hints, unreachable, shares };
+    return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares };
   }
 
-  #claim(plan: Plan, newest: Manifest | undefined): Claim {
-    if (newest === undefined) return soleClaim(plan.storeIds[0]);
-    const claim = claimAfter(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return soleClaim(claim?.storeId ?? plan.storeIds[0]);
-    if (claim !== undefined) return claim;
+  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): LocationOwner {
+    if (newest === undefined) return exclusiveOwner(plan.storeIds[0]);
+    const owner = ownerForNextBackup(newest, plan.storeIds);
+    if (this.#options.takesOver === true) return exclusiveOwner(owner?.storeId ?? plan.storeIds[0]);
+    if (owner !== undefined) return owner;
     throw new BackupError(
-      `${otherStoreText(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
+      `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
     );
   }
 
   /** Returns the shares of `base` that may get another layer, by name. Pruning always keeps the newest backup. */
-  async #extensibleShares(base: Manifest | undefined): Promise<Map<string, StoredShare>> {
+  async #extensibleShares(base: Manifest | undefined): Promise<Map<string, StoredPartition>> {
     if (base === undefined) return new Map();
-    const isPresent = presentIn(await this.#archive.folders());
+    const isPresent = partPresenceCheck(await this.#archive.folders());
     const whole = base.shares.filter((share) => partsOf([share]).every(isPresent));
     if (whole.length < base.shares.length)
       this.#options.note(`the backup ${base.id} lacks files: copying their keys again`);
-    return new Map(whole.filter(isWorthExtending).map((share) => [shareName(share), share]));
+    return new Map(whole.filter(isWorthExtending).map((share) => [backupPartitionName(share), share]));
   }
 }
 
 /** Retries reconnect to the same address, where a node may have started with an empty disk meanwhile. */
-function requireSameStore(clusterId: string | null, storeIds: readonly number[], after: Plan): void {
+function requireSameStore(clusterId: string | null, storeIds: readonly number[], after: BackupPlan): void {
   const isKnown = storeIds.length === 0 || storeIds.some((id) => after.storeIds.includes(id));
   if (after.clusterId === clusterId && (isKnown || after.unreachable.length > 0)) return;
   throw new BackupError(
@@ -119,6 +123,6 @@ function requireSameStore(clusterId: string | null, storeIds: readonly number[],
 }
 
 /** Once the layers are twice the size of the data, a whole copy lets pruning free more than it costs. */
-function isWorthExtending({ layers, dataBytes }: StoredShare): boolean {
-  return layers.length < MAX_LAYERS && totalOf(layers.flat(), ({ rawBytes }) => rawBytes) < 2 * dataBytes;
+function isWorthExtending({ layers, dataBytes }: StoredPartition): boolean {
+  return layers.length < MAX_LAYERS && sumBy(layers.flat(), ({ rawBytes }) => rawBytes) < 2 * dataBytes;
 }

@@ -1,13 +1,13 @@
 /** Stores backups in a directory. Only their owner may read them, because they contain data and password hashes. */
 import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { codeOf } from '@torc/server/process/error-code';
-import { syncDirectoryOnPool } from '@torc/server/process/sync-directory';
+import { errorCodeOf } from '@torc/server/process/error-code';
+import { syncDirectoryAsync } from '@torc/server/process/sync-directory';
 import { BackupError } from './backup-error.ts';
-import { totalOf } from './manifest.ts';
-import type { StoredFile, Target } from './target.ts';
+import { sumBy } from './manifest.ts';
+import type { StoredFile, BackupTarget } from './target.ts';
 
-export class DirectoryTarget implements Target {
+export class DirectoryTarget implements BackupTarget {
   readonly location: string;
   readonly #root: string;
 
@@ -46,16 +46,16 @@ export class DirectoryTarget implements Target {
         await Promise.allSettled([this.delete(`${name}.tmp`)]);
         throw error;
       }
-      await syncDirectoryOnPool(dirname(path));
+      await syncDirectoryAsync(dirname(path));
     });
   }
 
   delete(name: string): Promise<void> {
     return this.#attempt('delete', name, async (path) => {
       await unlessMissing(unlink(path));
-      await unlessMissing(syncDirectoryOnPool(dirname(path)));
+      await unlessMissing(syncDirectoryAsync(dirname(path)));
       await rmdir(dirname(path)).catch((error: unknown) => {
-        if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(codeOf(error) ?? '')) throw error;
+        if (!['ENOTEMPTY', 'EEXIST', 'ENOENT'].includes(errorCodeOf(error) ?? '')) throw error;
       });
     });
   }
@@ -64,8 +64,8 @@ export class DirectoryTarget implements Target {
     try {
       return await work(join(this.#root, name));
     } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-      const advice = ['ENOSPC', 'EDQUOT'].includes(codeOf(error) ?? '')
+      if (errorCodeOf(error) === undefined) throw error;
+      const advice = ['ENOSPC', 'EDQUOT'].includes(errorCodeOf(error) ?? '')
         ? '; free space, with torc backup prune for example'
         : '';
       throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${(error as Error).message}${advice}`);
@@ -78,7 +78,7 @@ async function writeDurably(path: string, chunks: readonly Uint8Array[]): Promis
   try {
     const { bytesWritten } = await file.writev([...chunks]);
     // `writev` stops without an error when the disk becomes full. Writing the rest reports the cause.
-    if (bytesWritten < totalOf(chunks, ({ length }) => length)) {
+    if (bytesWritten < sumBy(chunks, ({ length }) => length)) {
       await file.writeFile(Buffer.concat(chunks).subarray(bytesWritten));
     }
     await file.sync();
@@ -91,12 +91,12 @@ async function writeDurably(path: string, chunks: readonly Uint8Array[]): Promis
 async function makeDirectory(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true, mode: 0o700 });
   if (first === undefined) return;
-  for (let made = path; made !== dirname(first); made = dirname(made)) await syncDirectoryOnPool(dirname(made));
+  for (let made = path; made !== dirname(first); made = dirname(made)) await syncDirectoryAsync(dirname(made));
 }
 
 function unlessMissing<T>(work: Promise<T>): Promise<T | undefined> {
   return work.catch((error: unknown) => {
-    if (codeOf(error) !== 'ENOENT') throw error;
+    if (errorCodeOf(error) !== 'ENOENT') throw error;
     return undefined;
   });
 }

@@ -1,23 +1,23 @@
 /**
  * A layer describes the entries of a share as edits to those of the layer below it. Each edit is a varint, 3 × count +
- * operation. `ADD` is followed by that many entries. `KEEP` and `SKIP` copy or drop the next entries from below, and
- * those that remain at the end are dropped. A delete is thus recorded without any tombstone.
+ * operation. `EDIT_ADD` is followed by that many entries. `EDIT_KEEP` and `EDIT_SKIP` copy or drop the next entries
+ * from below, and those that remain at the end are dropped. A delete is thus recorded without any tombstone.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { type Entry, readEntry } from '@torc/server/backup/entry';
+import { type BackupEntry, readEntry } from '@torc/server/backup/entry';
 import type { PartSource } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
-import type { Part } from './manifest.ts';
+import type { BackupPart } from './manifest.ts';
 
-export const ADD = 0;
-export const KEEP = 1;
-export const SKIP = 2;
+export const EDIT_ADD = 0;
+export const EDIT_KEEP = 1;
+export const EDIT_SKIP = 2;
 const OPERATIONS = 3;
 
-export const MAX_TAKEN = 1024;
+export const MAX_ENTRIES_PER_READ = 1024;
 
-export interface StoredEntry extends Entry {
+export interface StoredEntry extends BackupEntry {
   /** The encoded entry. */
   readonly bytes: Uint8Array;
 }
@@ -29,29 +29,30 @@ export function writeEdit(into: ByteWriter, operation: number, count: number): v
 /** Reads the entries that result from a stack of layers. It holds one part of each layer in memory. */
 export class LayerReader {
   readonly #archive: PartSource;
-  readonly #parts: Part[];
+  readonly #parts: BackupPart[];
   readonly #below: LayerReader | undefined;
   #name = '';
   #bytes: Uint8Array = new Uint8Array(0);
   #reader = new ByteReader('a layer', this.#bytes);
-  #operation = ADD;
+  #operation = EDIT_ADD;
   #left = 0;
 
   /** `layers` begins with the lowest. */
-  constructor(archive: PartSource, layers: readonly (readonly Part[])[]) {
+  constructor(archive: PartSource, layers: readonly (readonly BackupPart[])[]) {
     this.#archive = archive;
     this.#parts = [...(layers.at(-1) ?? [])];
     this.#below = layers.length > 1 ? new LayerReader(archive, layers.slice(0, -1)) : undefined;
   }
 
   /** Returns up to `maxCount` further entries, and none only at the end. */
-  async take(maxCount: number = MAX_TAKEN): Promise<StoredEntry[]> {
+  async take(maxCount: number = MAX_ENTRIES_PER_READ): Promise<StoredEntry[]> {
     while (this.#left > 0 || (await this.#readEdit())) {
-      const count = Math.min(this.#left, this.#operation === SKIP ? MAX_TAKEN : maxCount);
-      const entries = this.#operation === ADD ? this.#readEntries(count) : ((await this.#below?.take(count)) ?? []);
+      const count = Math.min(this.#left, this.#operation === EDIT_SKIP ? MAX_ENTRIES_PER_READ : maxCount);
+      const entries =
+        this.#operation === EDIT_ADD ? this.#readEntries(count) : ((await this.#below?.take(count)) ?? []);
       if (entries.length === 0) throw new DamagedBackup(`${this.#name} does not fit the backup that it is based on`);
       this.#left -= entries.length;
-      if (this.#operation !== SKIP) return entries;
+      if (this.#operation !== EDIT_SKIP) return entries;
     }
     return [];
   }

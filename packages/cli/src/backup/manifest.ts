@@ -4,24 +4,24 @@
  */
 import { createHash } from 'node:crypto';
 import type { PlannedDatabase } from '@torc/server/admin/backup-plan';
-import type { Share } from '@torc/server/backup/share';
+import type { BackupPartition } from '@torc/server/backup/backup-partition';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 
 const FORMAT_VERSION = 1;
 
 /** A compressed file. */
-export interface Part {
+export interface BackupPart {
   readonly name: string;
   readonly sizeBytes: number;
   readonly rawBytes: number;
   readonly sha256: string;
 }
 
-export interface StoredShare extends Share {
+export interface StoredPartition extends BackupPartition {
   /** The first layer has all entries, and each further one has the changes to the one before (`layer.ts`). */
-  readonly layers: readonly (readonly Part[])[];
+  readonly layers: readonly (readonly BackupPart[])[];
   /** The digests of the entries. */
-  readonly index: readonly Part[];
+  readonly index: readonly BackupPart[];
   readonly entryCount: number;
   /** The total size of the entries. */
   readonly dataBytes: number;
@@ -29,7 +29,7 @@ export interface StoredShare extends Share {
   readonly keys: Readonly<Record<string, number>>;
 }
 
-export interface Library {
+export interface FunctionLibrary {
   readonly name: string;
   readonly source: string;
 }
@@ -49,16 +49,16 @@ export interface Manifest {
   readonly databases: readonly PlannedDatabase[];
   /** The lines of ACL LIST. In these and in the libraries, each character stands for one byte. */
   readonly users: readonly string[];
-  readonly libraries: readonly Library[];
+  readonly libraries: readonly FunctionLibrary[];
   /** The undelivered hints, by member. The backup may lack these writes. */
   readonly hints: Readonly<Record<string, number>>;
   /** The members whose hints are unknown. */
   readonly unreachable: readonly string[];
   /** Shares without keys are omitted. */
-  readonly shares: readonly StoredShare[];
+  readonly shares: readonly StoredPartition[];
 }
 
-export function manifestBytes(manifest: Manifest): Uint8Array {
+export function encodeManifest(manifest: Manifest): Uint8Array {
   const body = Buffer.from(`torc backup ${FORMAT_VERSION}\n${JSON.stringify(manifest)}\n`);
   return Buffer.concat([body, checksumLine(body)]);
 }
@@ -78,11 +78,11 @@ export function parseManifest(bytes: Uint8Array, path: string): Manifest {
   return JSON.parse(json) as Manifest;
 }
 
-export function partsOf(shares: readonly StoredShare[]): Part[] {
+export function partsOf(shares: readonly StoredPartition[]): BackupPart[] {
   return shares.flatMap(({ layers, index }) => [...layers.flat(), ...index]);
 }
 
-export function totalOf<T>(items: readonly T[], amount: (item: T) => number): number {
+export function sumBy<T>(items: readonly T[], amount: (item: T) => number): number {
   return items.reduce((sum, item) => sum + amount(item), 0);
 }
 

@@ -1,40 +1,40 @@
 /** Divides a stream of bytes into the parts of a backup. One part is written while the next is being filled. */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { type Block, packBlocks, rawBytesOf } from '@torc/server/backup/block';
-import type { Archive } from './archive.ts';
-import type { Part } from './manifest.ts';
+import { type CompressedBlock, packBlocks, rawBytesOf } from '@torc/server/backup/block';
+import type { BackupArchive } from './archive.ts';
+import type { BackupPart } from './manifest.ts';
 
 export class PartWriter {
   /** The bytes that follow the blocks so far, and are not compressed yet. */
   readonly buffer: ByteWriter = new ByteWriter();
-  readonly #archive: Archive;
+  readonly #archive: BackupArchive;
   readonly #nextName: () => string;
   readonly #partBytes: number;
-  readonly #parts: Part[] = [];
-  #blocks: Block[] = [];
+  readonly #parts: BackupPart[] = [];
+  #blocks: CompressedBlock[] = [];
   #writing: Promise<unknown> = Promise.resolve();
 
   /** A part ends once it has `partBytes` before compression. */
-  constructor(archive: Archive, nextName: () => string, partBytes: number) {
+  constructor(archive: BackupArchive, nextName: () => string, partBytes: number) {
     this.#archive = archive;
     this.#nextName = nextName;
     this.#partBytes = partBytes;
   }
 
   /** Appends bytes that are already compressed. */
-  addBlocks(blocks: readonly Block[]): void {
+  addBlocks(blocks: readonly CompressedBlock[]): void {
     this.#packBuffer();
     this.#blocks.push(...blocks);
   }
 
   /** Call wherever a part may end. */
-  async mayCut(): Promise<void> {
-    if (rawBytesOf(this.#blocks) + this.buffer.end >= this.#partBytes) await this.#cut();
+  async endPartIfFull(): Promise<void> {
+    if (rawBytesOf(this.#blocks) + this.buffer.end >= this.#partBytes) await this.#endPart();
   }
 
   /** Resolves when all parts are durable. */
-  async finish(): Promise<Part[]> {
-    if (this.#blocks.length > 0 || this.buffer.end > 0) await this.#cut();
+  async finish(): Promise<BackupPart[]> {
+    if (this.#blocks.length > 0 || this.buffer.end > 0) await this.#endPart();
     await this.#writing;
     return this.#parts;
   }
@@ -44,7 +44,7 @@ export class PartWriter {
     await Promise.allSettled([this.#writing]);
   }
 
-  async #cut(): Promise<void> {
+  async #endPart(): Promise<void> {
     await this.#writing;
     this.#packBuffer();
     this.#writing = this.#archive.write(this.#nextName(), this.#blocks).then((part) => this.#parts.push(part));

@@ -7,12 +7,19 @@
  * 4. Nothing is deleted unless the manifests of the store's kept backups can be read, and their files exist.
  * 5. Only the backups of the location's store are counted and deleted, unless the user includes the others.
  */
-import type { Plan } from '@torc/server/admin/backup-plan';
-import { type Archive, type Folder, HEARTBEAT_MS, MANIFEST, presentIn, RUNNING } from './archive.ts';
+import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import {
+  type BackupArchive,
+  type FolderListing,
+  HEARTBEAT_MS,
+  MANIFEST_FILE,
+  partPresenceCheck,
+  RUNNING_MARKER_FILE,
+} from './archive.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { type Manifest, partsOf, totalOf } from './manifest.ts';
-import { claimAfter, otherStoreText } from './store-id.ts';
+import { type Manifest, partsOf, sumBy } from './manifest.ts';
+import { ownerForNextBackup, wrongStoreMessage } from './store-id.ts';
 
 /** An unfinished backup that has written nothing for this long has broken off. */
 const ABANDONED_MS: number = 15 * HEARTBEAT_MS;
@@ -26,7 +33,7 @@ export interface PruneOptions {
   /** Whether the backups of all stores count alike. */
   readonly isForAllStores?: boolean;
   /** The plan of the store that is meant, if its node answers. It must own the location. */
-  readonly plan?: Plan | undefined;
+  readonly plan?: BackupPlan | undefined;
 }
 
 export interface PruneReport {
@@ -38,7 +45,7 @@ export interface PruneReport {
   readonly freedBytes: number;
 }
 
-export async function prune(archive: Archive, options: PruneOptions): Promise<PruneReport> {
+export async function prune(archive: BackupArchive, options: PruneOptions): Promise<PruneReport> {
   const { keep, isDryRun, nowMs, isForAllStores = false, plan } = options;
   const folders = await archive.folders();
   const running = folders.find(
@@ -61,7 +68,8 @@ export async function prune(archive: Archive, options: PruneOptions): Promise<Pr
   const kept = keptOf(own, keep);
   const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
   const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
-  const rankOf = (name: string): number => (name.endsWith(`/${MANIFEST}`) ? 0 : name.endsWith(`/${RUNNING}`) ? 2 : 1);
+  const rankOf = (name: string): number =>
+    name.endsWith(`/${MANIFEST_FILE}`) ? 0 : name.endsWith(`/${RUNNING_MARKER_FILE}`) ? 2 : 1;
   for (const rank of isDryRun ? [] : [0, 1, 2]) {
     const files = unneeded.filter(({ name }) => rankOf(name) === rank);
     await inParallel(files, FILES_AT_ONCE, ({ name }) => archive.target.delete(name));
@@ -71,11 +79,11 @@ export async function prune(archive: Archive, options: PruneOptions): Promise<Pr
     kept,
     ofOtherStores: [...foreign.keys()].reverse(),
     deleted,
-    freedBytes: totalOf(unneeded, ({ sizeBytes }) => sizeBytes),
+    freedBytes: sumBy(unneeded, ({ sizeBytes }) => sizeBytes),
   };
 }
 
-function namesIn(folders: readonly Folder[]): string {
+function namesIn(folders: readonly FolderListing[]): string {
   return folders
     .flatMap(({ files }) => files.map(({ name }) => name))
     .sort()
@@ -87,41 +95,42 @@ function namesIn(folders: readonly Folder[]): string {
  * damaged manifest is not among them, because no store can restore it.
  */
 async function foreignBackups(
-  archive: Archive,
-  folders: readonly Folder[],
-  plan: Plan | undefined,
+  archive: BackupArchive,
+  folders: readonly FolderListing[],
+  plan: BackupPlan | undefined,
 ): Promise<Map<string, string[]>> {
   const foreign = new Map<string, string[]>();
   let newest: Manifest | undefined;
   for await (const manifest of archive.intactManifests(folders, () => {})) {
     const { id, storeId, shares } = manifest;
     newest ??= manifest;
-    if (storeId !== newest.storeId) foreign.set(id, [`${id}/${MANIFEST}`, ...partsOf(shares).map(({ name }) => name)]);
+    if (storeId !== newest.storeId)
+      foreign.set(id, [`${id}/${MANIFEST_FILE}`, ...partsOf(shares).map(({ name }) => name)]);
   }
   if (newest === undefined || plan === undefined) return foreign;
-  if (claimAfter(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
+  if (ownerForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
   throw new BackupError(
-    `${otherStoreText(archive.target.location, newest, plan)}, so nothing was deleted: name a node of that store, or use --all-stores`,
+    `${wrongStoreMessage(archive.target.location, newest, plan)}, so nothing was deleted: name a node of that store, or use --all-stores`,
   );
 }
 
 /** If the newest finished backup has lost its manifest, it counts as kept, so that the loss is reported. */
-function keptOf(folders: readonly Folder[], keep: number): string[] {
+function keptOf(folders: readonly FolderListing[], keep: number): string[] {
   const finished = folders.filter(({ state }) => state !== 'unfinished');
   const backups = finished.filter((folder) => folder.state === 'complete' || folder === finished.at(-1));
   return backups.slice(-keep).map(({ id }) => id);
 }
 
 async function neededFiles(
-  archive: Archive,
-  folders: readonly Folder[],
+  archive: BackupArchive,
+  folders: readonly FolderListing[],
   kept: readonly string[],
 ): Promise<Set<string>> {
-  const isPresent = presentIn(folders);
+  const isPresent = partPresenceCheck(folders);
   const needed = new Set<string>();
   try {
     for (const id of kept) {
-      needed.add(`${id}/${MANIFEST}`);
+      needed.add(`${id}/${MANIFEST_FILE}`);
       for (const part of partsOf((await archive.manifest(id)).shares)) {
         if (!isPresent(part)) throw new DamagedBackup(`${archive.pathOf(part.name)} is missing or truncated`);
         needed.add(part.name);

@@ -1,16 +1,16 @@
 /** `torc backup restore`: checks the target, sets its layouts, and writes keys, function libraries and users. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Plan } from '@torc/server/admin/backup-plan';
+import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
-import { askRing } from '../changes/ask-changes.ts';
-import { restoreLibraries, restoreUsers } from './access.ts';
-import type { Archive } from './archive.ts';
+import { askOrRefusal } from '../membership-changes/ask-changes.ts';
+import { restoreLibraries, restoreUsers } from './users-and-libraries.ts';
+import type { BackupArchive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { type Manifest, type StoredShare, totalOf } from './manifest.ts';
-import { type NodeLink, withRetries } from './node-link.ts';
-import { ShareRestore } from './share-restore.ts';
-import { successorId } from './store-id.ts';
+import { type Manifest, type StoredPartition, sumBy } from './manifest.ts';
+import { type NodeConnections, withRetries } from './node-connections.ts';
+import { PartitionRestore } from './partition-restore.ts';
+import { restoredStoreIdOf } from './store-id.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
@@ -32,16 +32,16 @@ export interface RestoreReport {
   readonly kept: { layouts: readonly number[]; libraries: readonly string[]; users: readonly string[] };
 }
 
-export class Restoration {
+export class BackupRestore {
   /** The shares that have keys to restore. */
-  readonly shares: readonly StoredShare[];
-  readonly #link: NodeLink;
-  readonly #archive: Archive;
+  readonly shares: readonly StoredPartition[];
+  readonly #link: NodeConnections;
+  readonly #archive: BackupArchive;
   readonly #manifest: Manifest;
   readonly #options: RestoreOptions;
   readonly #databases: Manifest['databases'];
 
-  constructor(link: NodeLink, archive: Archive, manifest: Manifest, options: RestoreOptions) {
+  constructor(link: NodeConnections, archive: BackupArchive, manifest: Manifest, options: RestoreOptions) {
     this.#link = link;
     this.#archive = archive;
     this.#manifest = manifest;
@@ -51,7 +51,7 @@ export class Restoration {
   }
 
   /** Rejects if the backup must not be restored into this target. It changes nothing. */
-  async check(): Promise<Plan> {
+  async check(): Promise<BackupPlan> {
     let plan = await this.#link.firstPlan();
     for (const { db, keys, conflict } of this.#databases) {
       const found = plan.databases.find((database) => database.db === db);
@@ -82,7 +82,7 @@ export class Restoration {
     const job = { link, archive: this.#archive, databases, keepsExisting: existing !== 'replace', onDone };
     const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
     try {
-      await inParallel(this.shares, SHARES_AT_ONCE, (share) => new ShareRestore(job, share).run(plan));
+      await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestore(job, share).run(plan));
       await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
         kept.libraries = await withRetries(() => restoreLibraries(link, libraries, existing === 'replace'));
@@ -93,25 +93,25 @@ export class Restoration {
       const again = `--id ${id} ${existing === 'replace' ? '--replace' : '--resume'}`;
       throw new BackupError(`${error.message}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
     }
-    return { id, keys: totalOf(this.#databases, ({ keys }) => keys), kept };
+    return { id, keys: sumBy(this.#databases, ({ keys }) => keys), kept };
   }
 
   /** Lets a target that now has all keys of a backup of release 0.2 add backups after it (`store-id.ts`). */
-  async #markAsSuccessor(plan: Plan): Promise<void> {
+  async #markAsSuccessor(plan: BackupPlan): Promise<void> {
     const isPartial = this.#manifest.databases.some((one) => one.keys > 0 && !this.#databases.includes(one));
-    const storeId = successorId(this.#manifest);
+    const storeId = restoredStoreIdOf(this.#manifest);
     if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
-    await this.#link.tellAll(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
+    await this.#link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
   }
 
-  #occupied({ databases }: Plan): number[] {
+  #occupied({ databases }: BackupPlan): number[] {
     return databases
       .filter(({ db, keys }) => keys > 0 && this.#databases.some((one) => one.db === db))
       .map(({ db }) => db);
   }
 
   /** Returns the databases whose layouts still differ. Only a ring has layouts, and only empty ones are changed. */
-  async #setLayouts(plan: Plan): Promise<number[]> {
+  async #setLayouts(plan: BackupPlan): Promise<number[]> {
     const differing = this.#databases.filter(({ db, layout }) => {
       const present = plan.databases.find((database) => database.db === db)?.layout ?? null;
       return layout !== null && present !== null && layout !== present;
@@ -121,7 +121,13 @@ export class Restoration {
     for (const layout of ['sharded', 'unsharded']) {
       const list = changing.flatMap((one) => (one.layout === layout ? [one.db] : [])).join();
       if (list === '') continue;
-      const result = await askRing<readonly DatabaseStatus[]>(this.#link.asked, 'TORC.DB', 'LAYOUT', list, layout);
+      const result = await askOrRefusal<readonly DatabaseStatus[]>(
+        this.#link.endpoint,
+        'TORC.DB',
+        'LAYOUT',
+        list,
+        layout,
+      );
       if (!('refused' in result)) continue;
       throw new BackupError(
         `cannot make database ${list} ${layout}: ${result.message}\nTry again, or use --keep-layouts`,

@@ -7,7 +7,7 @@ import { InvalidArgumentError } from 'commander';
 import { type ListObject, S3mini } from 's3mini';
 import { BackupError } from './backup-error.ts';
 import { checkedFetch } from './s3-replies.ts';
-import type { StoredFile, Target } from './target.ts';
+import type { StoredFile, BackupTarget } from './target.ts';
 
 const REQUEST_TIMEOUT_MS = 120_000;
 const RETRY_DELAYS_MS = [200, 1000, 4000];
@@ -15,7 +15,7 @@ const PAGE_KEYS = 1000;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-export class S3Target implements Target {
+export class S3Target implements BackupTarget {
   readonly location: string;
   readonly #client: S3mini;
   /** Empty, or ending in a slash. */

@@ -6,88 +6,89 @@
  *    with the new plan, and keeps only the shares that are in both plans.
  * 3. The result is returned only if the copied shares cover every database exactly once.
  */
-import type { Plan, PlannedShare } from '@torc/server/admin/backup-plan';
-import { POSITIONS } from '@torc/server/backup/digest-list';
-import { type Share, shareName } from '@torc/server/backup/share';
-import type { WorkState } from '../work-progress.ts';
+import type { BackupPlan, PlannedPartition } from '@torc/server/admin/backup-plan';
+import { RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
+import { type BackupPartition, backupPartitionName } from '@torc/server/backup/backup-partition';
+import type { ProgressState } from '../work-progress.ts';
 import { BackupError, DamagedBackup, LayoutChanged, ShareChanged } from './backup-error.ts';
-import { coversExactly, overlap } from './coverage.ts';
+import { coversKeyRangeExactly, sharesOverlap } from './coverage.ts';
 import { inParallel } from './in-parallel.ts';
-import { type StoredShare, totalOf } from './manifest.ts';
-import { withRetries } from './node-link.ts';
-import { type CopyPorts, ShareCopy } from './share-copy.ts';
+import { type StoredPartition, sumBy } from './manifest.ts';
+import { withRetries } from './node-connections.ts';
+import { type CopyDependencies, PartitionCopy } from './partition-copy.ts';
 import { findDamage } from './verify.ts';
 
 const SHARES_AT_ONCE = 4;
 /** A layout change has up to two switches. */
 const MAX_RESTARTS = 4;
 
-export interface StoreCopyPorts extends CopyPorts {
+export interface StoreCopyDependencies extends CopyDependencies {
   readonly verifies: boolean;
   note(line: string): void;
 }
 
 export class StoreCopy {
-  readonly #ports: StoreCopyPorts;
-  readonly #bases: ReadonlyMap<string, StoredShare>;
-  #plan: Plan;
+  readonly #ports: StoreCopyDependencies;
+  readonly #bases: ReadonlyMap<string, StoredPartition>;
+  #plan: BackupPlan;
   /** The progress of the latest attempt for each share. */
-  readonly #attempts = new Map<Share, ShareCopy['progress']>();
+  readonly #attempts = new Map<BackupPartition, PartitionCopy['progress']>();
   /** The shares of the current plan that have been copied. */
-  #copied: Share[] = [];
+  #copied: BackupPartition[] = [];
   /** The result for each share that has been copied under any plan, by name. */
-  readonly #finished = new Map<string, StoredShare[]>();
+  readonly #finished = new Map<string, StoredPartition[]>();
 
   /** `bases` has the shares of the previous backup, by name. */
-  constructor(ports: StoreCopyPorts, plan: Plan, bases: ReadonlyMap<string, StoredShare>) {
+  constructor(ports: StoreCopyDependencies, plan: BackupPlan, bases: ReadonlyMap<string, StoredPartition>) {
     this.#ports = ports;
     this.#plan = plan;
     this.#bases = bases;
   }
 
-  get progress(): WorkState {
+  get progress(): ProgressState {
     const attempts = [...this.#attempts.values()];
-    const doneBytes = totalOf(attempts, ({ dataBytes }) => dataBytes);
-    const doneKeys = totalOf(attempts, ({ keys }) => totalOf(Object.values(keys), Number));
-    const expectedKeys = totalOf(this.#plan.databases, ({ keys }) => keys);
+    const doneBytes = sumBy(attempts, ({ dataBytes }) => dataBytes);
+    const doneKeys = sumBy(attempts, ({ keys }) => sumBy(Object.values(keys), Number));
+    const expectedKeys = sumBy(this.#plan.databases, ({ keys }) => keys);
     const totalBytes = doneKeys === 0 ? undefined : doneBytes * Math.max(1, expectedKeys / doneKeys);
     return { doneBytes, totalBytes, detail: `${doneKeys.toLocaleString('en-US')} keys` };
   }
 
   /** The latest plan. */
-  get plan(): Plan {
+  get plan(): BackupPlan {
     return this.#plan;
   }
 
   /** Returns the shares that have keys. */
-  async run(): Promise<StoredShare[]> {
+  async run(): Promise<StoredPartition[]> {
     for (let restarts = 0; ; restarts += 1) {
       try {
         return await this.#copyAll();
       } catch (error) {
         if (!(error instanceof LayoutChanged) || restarts === MAX_RESTARTS) throw error;
       }
-      const planned = new Set(this.#plan.shares.map(shareName));
+      const planned = new Set(this.#plan.shares.map(backupPartitionName));
       for (const share of this.#attempts.keys()) {
-        if (!planned.has(shareName(share)) || !this.#finished.has(shareName(share))) this.#attempts.delete(share);
+        if (!planned.has(backupPartitionName(share)) || !this.#finished.has(backupPartitionName(share)))
+          this.#attempts.delete(share);
       }
       this.#copied = [];
     }
   }
 
-  async #copyAll(): Promise<StoredShare[]> {
+  async #copyAll(): Promise<StoredPartition[]> {
     const { databases, shares } = this.#plan;
     const stored = await inParallel(shares, SHARES_AT_ONCE, (share) => this.#copy(share));
-    const everything = { databases: databases.map(({ db }) => db), first: 0, last: POSITIONS - 1 };
-    if (coversExactly(this.#copied, everything)) return stored.flat();
+    const everything = { databases: databases.map(({ db }) => db), first: 0, last: RING_POSITION_COUNT - 1 };
+    if (coversKeyRangeExactly(this.#copied, everything)) return stored.flat();
     throw new BackupError('the partitions that were copied do not cover the ring: run the backup again');
   }
 
-  async #copy(share: PlannedShare): Promise<StoredShare[]> {
-    const stored: StoredShare[] = [];
+  async #copy(share: PlannedPartition): Promise<StoredPartition[]> {
+    const stored: StoredPartition[] = [];
     const pieces = await withRetries(async () => {
       try {
-        const name = shareName(share);
+        const name = backupPartitionName(share);
         const copy = this.#finished.get(name) ?? (await this.#copyOnto(this.#bases.get(name), share));
         this.#finished.set(name, copy);
         stored.push(...copy);
@@ -107,17 +108,17 @@ export class StoreCopy {
   }
 
   /** Returns the shares that have replaced this one in the latest plan, or none if that plan still has it. */
-  #piecesOf(share: Share): PlannedShare[] {
-    const pieces = this.#plan.shares.filter((other) => overlap(other, share));
-    if (coversExactly(pieces, share)) return pieces.length > 1 ? pieces : [];
+  #piecesOf(share: BackupPartition): PlannedPartition[] {
+    const pieces = this.#plan.shares.filter((other) => sharesOverlap(other, share));
+    if (coversKeyRangeExactly(pieces, share)) return pieces.length > 1 ? pieces : [];
     throw new LayoutChanged('the layouts of databases kept changing during the backup: run it again');
   }
 
   /** If the base turns out to be damaged, the share is copied whole. */
-  async #copyOnto(base: StoredShare | undefined, share: PlannedShare): Promise<StoredShare[]> {
+  async #copyOnto(base: StoredPartition | undefined, share: PlannedPartition): Promise<StoredPartition[]> {
     const { archive, link, verifies } = this.#ports;
     try {
-      const copy = new ShareCopy(this.#ports, share, base);
+      const copy = new PartitionCopy(this.#ports, share, base);
       this.#attempts.set(share, copy.progress);
       const stored = await copy.run();
       if (stored === undefined) return [];

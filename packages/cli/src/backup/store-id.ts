@@ -10,31 +10,31 @@
  * founded again with the same addresses has the same one.
  */
 import { createHash, randomInt } from 'node:crypto';
-import type { Plan } from '@torc/server/admin/backup-plan';
+import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { Manifest } from './manifest.ts';
 
 const ID_BYTES = 6;
 
 /** The fields by which a new manifest names the stores that may add to its location. */
-export type Claim = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
+export type LocationOwner = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
 
 /** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
-export function successorId({ id, originalStoreId }: Manifest): number | undefined {
+export function restoredStoreIdOf({ id, originalStoreId }: Manifest): number | undefined {
   if (originalStoreId !== undefined) return undefined;
   return createHash('sha256').update(id).digest().readUIntLE(0, ID_BYTES) || 1;
 }
 
 /** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
-export function claimAfter(newest: Manifest, storeIds: readonly number[]): Claim | undefined {
+export function ownerForNextBackup(newest: Manifest, storeIds: readonly number[]): LocationOwner | undefined {
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
-  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return soleClaim(originalStoreId);
-  const successor = storeIds.find((id) => id === successorId(newest));
+  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return exclusiveOwner(originalStoreId);
+  const successor = storeIds.find((id) => id === restoredStoreIdOf(newest));
   return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */
-export function soleClaim(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): Claim {
+export function exclusiveOwner(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): LocationOwner {
   return { storeId, originalStoreId: null };
 }
 
@@ -43,7 +43,7 @@ export function storeIdText(storeId: number): string {
 }
 
 /** Tells the user that the store of `plan` does not own a location. */
-export function otherStoreText(location: string, newest: Manifest, { unreachable }: Plan): string {
+export function wrongStoreMessage(location: string, newest: Manifest, { unreachable }: BackupPlan): string {
   const doubt = unreachable.length === 0 ? '' : ` (unless only ${unreachable.join(', ')} could recognize it)`;
   return `the newest backup in ${location}, ${newest.id}, is of another store${doubt}`;
 }

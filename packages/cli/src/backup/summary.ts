@@ -1,11 +1,12 @@
 /** The description of a backup that `torc backup` prints. The field names are public. */
 import { countText, renderTable, sizeCell } from '../table.ts';
-import type { Archive } from './archive.ts';
+import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
-import { type Manifest, partsOf, totalOf } from './manifest.ts';
+import { type Manifest, partsOf, sumBy } from './manifest.ts';
 import { storeIdText } from './store-id.ts';
 
-export interface Summary extends Pick<Manifest, 'id' | 'base' | 'startedMs' | 'finishedMs' | 'hints' | 'unreachable'> {
+export interface BackupSummary
+  extends Pick<Manifest, 'id' | 'base' | 'startedMs' | 'finishedMs' | 'hints' | 'unreachable'> {
   /** The id of the store that was backed up. */
   readonly store: string;
   readonly keys: number;
@@ -15,7 +16,7 @@ export interface Summary extends Pick<Manifest, 'id' | 'base' | 'startedMs' | 'f
   readonly addedBytes: number;
 }
 
-export type Listed = ({ state: 'complete' } & Summary) | { state: 'unfinished' | 'damaged'; id: string };
+export type ListedBackup = ({ state: 'complete' } & BackupSummary) | { state: 'unfinished' | 'damaged'; id: string };
 
 export function summaryOf({
   id,
@@ -27,7 +28,7 @@ export function summaryOf({
   unreachable,
   databases,
   shares,
-}: Manifest): Summary {
+}: Manifest): BackupSummary {
   const added = partsOf(shares).filter(({ name }) => name.startsWith(`${id}/`));
   return {
     id,
@@ -35,19 +36,19 @@ export function summaryOf({
     store: storeIdText(storeId),
     startedMs,
     finishedMs,
-    keys: totalOf(databases, ({ keys }) => keys),
-    dataBytes: totalOf(shares, ({ dataBytes }) => dataBytes),
-    addedBytes: totalOf(added, ({ sizeBytes }) => sizeBytes),
+    keys: sumBy(databases, ({ keys }) => keys),
+    dataBytes: sumBy(shares, ({ dataBytes }) => dataBytes),
+    addedBytes: sumBy(added, ({ sizeBytes }) => sizeBytes),
     hints,
     unreachable,
   };
 }
 
 /** Lists the backups, oldest first. It reads only their manifests. */
-export async function listBackups(archive: Archive): Promise<Listed[]> {
+export async function listBackups(archive: BackupArchive): Promise<ListedBackup[]> {
   const folders = await archive.folders();
   const newest = folders.findLast(({ state }) => state !== 'unfinished');
-  const listed: Listed[] = [];
+  const listed: ListedBackup[] = [];
   for (const { id, state } of folders) {
     try {
       if (state === 'unfinished') listed.push({ id, state });
@@ -62,7 +63,7 @@ export async function listBackups(archive: Archive): Promise<Listed[]> {
   return listed;
 }
 
-export function listText(listed: readonly Listed[]): string {
+export function backupListText(listed: readonly ListedBackup[]): string {
   const rows = listed.map((one) => {
     const summary = one.state === 'complete' ? one : undefined;
     return {

@@ -7,7 +7,7 @@ export interface StoredFile {
   readonly modifiedMs: number;
 }
 
-export interface Target {
+export interface BackupTarget {
   /** The target as the user named it. */
   readonly location: string;
   /** Lists the files in the folders whose names match. A directory that does not exist has none. */

@@ -2,29 +2,29 @@
  * `torc backup verify`: reads a backup as a restore would. Besides the checksums of the files, it compares every entry
  * that results from the layers with the digest that the node computed from its snapshot.
  */
-import { wordsOf } from '@torc/base/bytes';
+import { dataViewOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { PAGE } from '@torc/base/record/value-type';
-import { contentHash, type Digest, keyHash, readDigestLists } from '@torc/server/backup/digest-list';
-import type { Archive, PartSource } from './archive.ts';
+import { contentHash, type EntryDigest, keyHash, readDigestLists } from '@torc/server/backup/digest-list';
+import type { BackupArchive, PartSource } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { LayerReader, MAX_TAKEN } from './layer.ts';
-import { type Part, partsOf, type StoredShare } from './manifest.ts';
+import { LayerReader, MAX_ENTRIES_PER_READ } from './layer.ts';
+import { type BackupPart, partsOf, type StoredPartition } from './manifest.ts';
 
 const SHARES_AT_ONCE = 4;
 
 /** Returns a message for each missing or damaged file. `onRead` receives the sizes of the entries that were read. */
 export async function findDamage(
-  archive: Archive,
-  shares: readonly StoredShare[],
+  archive: BackupArchive,
+  shares: readonly StoredPartition[],
   onRead: (sizeBytes: number) => void,
 ): Promise<string[]> {
   const found = await inParallel(shares, SHARES_AT_ONCE, async (share) => {
     const unread = new Set(partsOf([share]));
     const noting = {
       pathOf: (name: string) => archive.pathOf(name),
-      read: (part: Part) => {
+      read: (part: BackupPart) => {
         unread.delete(part);
         return archive.read(part);
       },
@@ -37,7 +37,11 @@ export async function findDamage(
   return found.flat();
 }
 
-async function compareWithIndex(parts: PartSource, share: StoredShare, onRead: (bytes: number) => void): Promise<void> {
+async function compareWithIndex(
+  parts: PartSource,
+  share: StoredPartition,
+  onRead: (bytes: number) => void,
+): Promise<void> {
   const reader = new LayerReader(parts, share.layers);
   const mismatch = (): Error =>
     new DamagedBackup(`${parts.pathOf(share.index[0]?.name ?? '')} does not match the data of its partition`);
@@ -45,11 +49,11 @@ async function compareWithIndex(parts: PartSource, share: StoredShare, onRead: (
   for (const part of share.index) {
     const digests = readDigestLists(await parts.read(part));
     for (let at = 0; at < digests.length; ) {
-      const entries = await reader.take(Math.min(digests.length - at, MAX_TAKEN));
+      const entries = await reader.take(Math.min(digests.length - at, MAX_ENTRIES_PER_READ));
       if (entries.length === 0) throw mismatch();
       for (const { kind, key, bytes } of entries) {
         if (kind !== PAGE) ownerHash = keyHash(key, 0, key.length);
-        if (contentHash(wordsOf(bytes), 0, bytes.length, ownerHash) !== (digests[at] as Digest).content)
+        if (contentHash(dataViewOf(bytes), 0, bytes.length, ownerHash) !== (digests[at] as EntryDigest).content)
           throw mismatch();
         onRead(bytes.length);
         at += 1;

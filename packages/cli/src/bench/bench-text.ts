@@ -1,10 +1,10 @@
 /** Formats the results of `torc bench` as text or JSON. */
-import { countText, figure, renderTable, type TableRow } from '../table.ts';
-import { paint } from '../terminal.ts';
-import { PERCENTILES, type Figures, type Latencies } from './figures.ts';
+import { countText, numericCell, renderTable, type TableRow } from '../table.ts';
+import { colourText } from '../terminal.ts';
+import { PERCENTILES, type BenchStatistics, type LatencyHistogram } from './bench-statistics.ts';
 
 export interface BenchResult {
-  readonly figures: Figures;
+  readonly figures: BenchStatistics;
   readonly seconds: number;
   /** Requests that were scheduled but never sent. */
   readonly neverBegun: number;
@@ -52,18 +52,18 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped,
     renderTable(rows),
     all.count === 0 ? '' : `\n${histogramText(all)}`,
     remarks.length === 0 ? '' : '\n',
-    ...remarks.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
+    ...remarks.map((text) => `${colourText('yellow', 'note:')} ${text}\n`),
     verifies ? `\n${verdictText(figures)}\n` : '',
   ].join('');
 }
 
-function verdictText({ checked, wrong, failures }: Figures): string {
+function verdictText({ checked, wrong, failures }: BenchStatistics): string {
   const reads = countText(checked, 'read');
   const failed = failures === 0 ? '' : `; ${countText(failures, 'request')} failed`;
   if (wrong > 0)
-    return `${paint('red', 'verification failed:')} ${countText(wrong, 'incorrect value')} in ${reads}${failed}`;
-  if (checked === 0) return `${paint('yellow', 'not verified:')} no read found a value to check${failed}`;
-  return `${paint(failures === 0 ? 'green' : 'yellow', 'verified:')} ${reads} checked, all correct${failed}`;
+    return `${colourText('red', 'verification failed:')} ${countText(wrong, 'incorrect value')} in ${reads}${failed}`;
+  if (checked === 0) return `${colourText('yellow', 'not verified:')} no read found a value to check${failed}`;
+  return `${colourText(failures === 0 ? 'green' : 'yellow', 'verified:')} ${reads} checked, all correct${failed}`;
 }
 
 export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): object {
@@ -86,18 +86,18 @@ export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped 
   };
 }
 
-function rowOf(name: string, latencies: Latencies, seconds: number): TableRow {
+function rowOf(name: string, latencies: LatencyHistogram, seconds: number): TableRow {
   return {
     '': name,
-    COMPLETED: figure(latencies.count.toLocaleString('en')),
-    'PER SECOND': figure(Math.round(latencies.count / seconds).toLocaleString('en')),
-    MEAN: figure(msText(latencies.meanMs)),
-    ...Object.fromEntries(PERCENTILES.map((one) => [`P${one}`, figure(msText(latencies.percentileMs(one)))])),
-    MAX: figure(msText(latencies.maxMs)),
+    COMPLETED: numericCell(latencies.count.toLocaleString('en')),
+    'PER SECOND': numericCell(Math.round(latencies.count / seconds).toLocaleString('en')),
+    MEAN: numericCell(msText(latencies.meanMs)),
+    ...Object.fromEntries(PERCENTILES.map((one) => [`P${one}`, numericCell(msText(latencies.percentileMs(one)))])),
+    MAX: numericCell(msText(latencies.maxMs)),
   };
 }
 
-function jsonOf(latencies: Latencies, seconds: number): object {
+function jsonOf(latencies: LatencyHistogram, seconds: number): object {
   const percentiles = PERCENTILES.map((one) => [`p${one}`, latencies.percentileMs(one)] as const);
   const { count, meanMs, maxMs } = latencies;
   if (count === 0) return { answered: 0, perSecond: 0 };
@@ -109,13 +109,13 @@ function jsonOf(latencies: Latencies, seconds: number): object {
 }
 
 /** Draws the histogram with one line per power of two. */
-function histogramText({ byBits, count }: Latencies): string {
+function histogramText({ log2Buckets: byBits, count }: LatencyHistogram): string {
   const used = [...byBits.entries()].filter(([, found]) => found > 0).map(([bits]) => bits);
-  const most = Math.max(...byBits);
+  const maxCount = Math.max(...byBits);
   const lines = [...byBits.entries()].slice(used[0], (used.at(-1) ?? 0) + 1).map(([bits, found]) => {
     const below = msText(2 ** bits / 1000).padStart(9);
     const share = `${((found / count) * 100).toFixed(2)} %`.padStart(8);
-    return `  below ${below} ms ${share}  ${'#'.repeat(Math.ceil((found / most) * BAR))}`.trimEnd();
+    return `  below ${below} ms ${share}  ${'#'.repeat(Math.ceil((found / maxCount) * BAR))}`.trimEnd();
   });
   return `${lines.join('\n')}\n`;
 }

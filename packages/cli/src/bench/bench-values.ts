@@ -6,7 +6,7 @@
  *   value   := key-number ":" write-number " " filling
  *   filling := bytes of a fixed, repeating text that is about 50% compressible; the write-number sets the offset
  */
-import { randomFrom } from '@torc/base/draws/random';
+import { seededRandom } from '@torc/base/distributions/random';
 import { mix32 } from '@torc/base/hash';
 
 /** The smallest value size that fits a value's header: two numbers of up to ten digits, a colon and a space. */
@@ -27,7 +27,7 @@ export class BenchValues {
   }
 
   /** Verifies a value that was read from `key`. Returns a description of the mismatch, if any. */
-  wrongIn(key: number, value: Buffer): string | undefined {
+  findMismatch(key: number, value: Buffer): string | undefined {
     const [head = '', named = '', write = ''] = /^(\d{1,10}):(\d{1,10}) /.exec(value.toString('latin1', 0, 22)) ?? [];
     if (head === '') return 'its value was not written by torc bench';
     if (Number(named) !== key) return `its value belongs to key ${named}`;
@@ -41,7 +41,7 @@ export class BenchValues {
 }
 
 function endlessText(): Buffer {
-  const random = randomFrom(1);
+  const random = seededRandom(1);
   const pool = Buffer.alloc(POOL_BYTES);
   for (let run = 0; run < POOL_BYTES; run += 2 * RUN_BYTES) {
     for (let at = 0; at < RUN_BYTES; at += 1)

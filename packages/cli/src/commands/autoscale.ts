@@ -2,18 +2,18 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, Command } from 'commander';
-import { decide, DEFAULT_POLICY, firstMemory, type Policy } from '@torc/server/autoscale/autoscale-settings';
+import { decide, DEFAULT_POLICY, initialAutoscalerState, type Policy } from '@torc/server/autoscale/autoscale-settings';
 import { AskError } from '@torc/server/net/ask-server';
-import { askLoad, askRunner } from '../autoscale/ask-autoscaler.ts';
+import { askAutoscalerInputs, askAutoscalerStatus } from '../autoscale/ask-autoscaler.ts';
 import { decisionLine, decisionsTable, policyText } from '../autoscale/decision-text.ts';
 import { runDemo } from '../autoscale/demo.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
-import { wholeIn } from '../flags/flag-values.ts';
+import { integerParser } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { SettingsError } from '../settings/settings-error.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 /** The demo's first port. It is outside the range of `torc dev`, which may be running at the same time. */
 const DEMO_PORT = 7479;
@@ -34,10 +34,10 @@ export function autoscaleCommand(main: string): Command {
     .addArgument(new Argument('[action]').choices(['status', 'demo']).default('status'))
     .option('--advise', 'watch the ring, and print each decision that the policy would make', false)
     .option('--policy <file>', 'policy file for --advise; the default policy is used if omitted')
-    .option('--count <number>', 'number of decisions after which --advise exits', wholeIn(1, 1e9));
+    .option('--count <number>', 'number of decisions after which --advise exits', integerParser(1, 1e9));
   addNodeOptions(command);
   command.option('--json', 'print the output as JSON; with --advise, one line per decision', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc autoscale', 'query the ring on port 7379'],
       ['torc autoscale --advise --count 1', 'print one scaling decision for the current load'],
@@ -69,7 +69,7 @@ function policyOf(command: Command, { policy }: AutoscaleFlags): Policy {
 }
 
 async function status({ host, port, credentials, json }: NodeFlags): Promise<number> {
-  const { runner, own } = await askRunner({ host, port, credentials });
+  const { runner, own } = await askAutoscalerStatus({ host, port, credentials });
   if (json) printJson({ runner, ...(runner !== null && own) });
   else if (runner === null || own === null) {
     process.stdout.write(
@@ -84,11 +84,11 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
 
 async function advise(policy: Policy, { host, port, credentials, count, json }: AutoscaleFlags): Promise<number> {
   // This mode only prints advice and never changes the ring, so skip the cooldown that follows a membership change.
-  let memory = { ...firstMemory(performance.now()), changedMs: Number.NEGATIVE_INFINITY };
+  let memory = { ...initialAutoscalerState(performance.now()), changedMs: Number.NEGATIVE_INFINITY };
   for (let made = 0; made < (count ?? Infinity); ) {
     if (made > 0) await sleep(policy.everyMs);
     try {
-      const inputs = await askLoad({ host, port, credentials });
+      const inputs = await askAutoscalerInputs({ host, port, credentials });
       const { decision, memory: next } = decide(policy, memory, inputs, performance.now());
       const outcome = decision.action === 'hold' ? {} : ({ outcome: 'advised' } as const);
       const record = { timeMs: Date.now(), ...decision, ...outcome, inputs };

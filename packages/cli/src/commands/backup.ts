@@ -1,27 +1,27 @@
 /** `torc backup`: creates, lists, verifies, restores and prunes backups. */
 import process from 'node:process';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
-import type { Plan } from '@torc/server/admin/backup-plan';
+import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import { parseDatabaseList } from '@torc/server/join/database-list';
 import { AskError } from '@torc/server/net/ask-server';
-import { Archive } from '../backup/archive.ts';
+import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { BackupCreation } from '../backup/create.ts';
 import { DirectoryTarget } from '../backup/directory-target.ts';
-import { type StoredShare, totalOf } from '../backup/manifest.ts';
-import { NodeLink } from '../backup/node-link.ts';
+import { type StoredPartition, sumBy } from '../backup/manifest.ts';
+import { NodeConnections } from '../backup/node-connections.ts';
 import { prune } from '../backup/prune.ts';
-import { Restoration } from '../backup/restore.ts';
-import { hintWarnings, listBackups, listText, summaryOf } from '../backup/summary.ts';
-import type { Target } from '../backup/target.ts';
+import { BackupRestore } from '../backup/restore.ts';
+import { hintWarnings, listBackups, backupListText, summaryOf } from '../backup/summary.ts';
+import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
-import { databases } from '../flags/database-list.ts';
-import { wholeIn } from '../flags/flag-values.ts';
+import { parseDatabasesArgument } from '../flags/database-list.ts';
+import { integerParser } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
-import { FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, sizeText } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 import { showProgress } from '../work-progress.ts';
 
 interface BackupFlags extends NodeFlags {
@@ -38,7 +38,7 @@ interface BackupFlags extends NodeFlags {
   readonly allStores: boolean;
 }
 
-type Action = (archive: Archive, flags: BackupFlags, link: NodeLink) => Promise<number>;
+type Action = (archive: BackupArchive, flags: BackupFlags, link: NodeConnections) => Promise<number>;
 
 const ACTIONS = { create, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
 
@@ -54,14 +54,14 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
     [
       new Option('--databases <list>', 'only these, such as 0 or 1,4-6, without users and functions').argParser(
-        databases,
+        parseDatabasesArgument,
       ),
       ['restore'],
     ],
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
     [flag('--keep-layouts', "do not shard or unshard the target's databases"), ['restore']],
-    [new Option('--keep <count>', 'the number of backups to keep').argParser(wholeIn(1, 1_000_000)), ['prune']],
+    [new Option('--keep <count>', 'the number of backups to keep').argParser(integerParser(1, 1_000_000)), ['prune']],
     [flag('--all-stores', 'also count and delete the backups of other stores'), ['prune']],
     [flag('--dry-run', 'only show what would be deleted'), ['prune']],
   ];
@@ -82,7 +82,7 @@ export function backupCommand(): Command {
     command.addOption(option);
   }
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc backup create backups', 'back up into the directory "backups"'],
       ['torc backup list backups', 'list the backups in it'],
@@ -104,25 +104,25 @@ export function backupCommand(): Command {
 }
 
 async function run(action: Action, location: string, flags: BackupFlags): Promise<number> {
-  const link = new NodeLink(flags);
+  const link = new NodeConnections(flags);
   try {
-    return await action(new Archive(await targetAt(location)), flags, link);
+    return await action(new BackupArchive(await targetAt(location)), flags, link);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     warn(error.message);
-    return FAILED;
+    return EXIT_FAILED;
   } finally {
     link.close();
   }
 }
 
-async function targetAt(location: string): Promise<Target> {
+async function targetAt(location: string): Promise<BackupTarget> {
   if (/^s3:\/\//i.test(location)) return new (await import('../backup/s3-target.ts')).S3Target(location, process.env);
   if (location.trim() !== '' && !/^[a-z][a-z0-9]+:\//i.test(location)) return new DirectoryTarget(location);
   throw new InvalidArgumentError('invalid location: expected a directory, or s3://bucket/prefix');
 }
 
-async function create(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
+async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const line = showProgress('backing up', () => creation.progress);
   const note = (text: string): void => line.note(`torc: ${printable(text)}`);
   const options = { isFull: flags.full, verifies: flags.verify, takesOver: flags.takeOver, note };
@@ -133,31 +133,31 @@ async function create(archive: Archive, flags: BackupFlags, link: NodeLink): Pro
   const text = `created the backup ${id}: ${countText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
   print(flags, { ...summary, transferredBytes: link.transferredBytes }, text);
   for (const warning of hintWarnings(summary)) warn(warning);
-  return Object.keys(hints).length > 0 ? FAILED : 0;
+  return Object.keys(hints).length > 0 ? EXIT_FAILED : 0;
 }
 
-async function list(archive: Archive, flags: BackupFlags): Promise<number> {
+async function list(archive: BackupArchive, flags: BackupFlags): Promise<number> {
   const backups = await listBackups(archive);
   print(
     flags,
     { backups },
-    backups.length === 0 ? `there is no backup in ${archive.target.location}` : listText(backups),
+    backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups),
   );
-  return backups.some(({ state }) => state === 'damaged') ? FAILED : 0;
+  return backups.some(({ state }) => state === 'damaged') ? EXIT_FAILED : 0;
 }
 
-async function verify(archive: Archive, flags: BackupFlags): Promise<number> {
+async function verify(archive: BackupArchive, flags: BackupFlags): Promise<number> {
   const manifest = await archive.choose(flags.id);
   const summary = summaryOf(manifest);
   const problems = await withProgress('verifying', manifest.shares, (add) => findDamage(archive, manifest.shares, add));
   const verdict = problems.length === 0 ? `intact: ${countText(summary.keys, 'key')}` : 'damaged';
   print(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
-  return problems.length === 0 ? 0 : FAILED;
+  return problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
-async function restore(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
+async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const manifest = await archive.choose(flags.id);
-  const restoration = new Restoration(link, archive, manifest, {
+  const restoration = new BackupRestore(link, archive, manifest, {
     databases: flags.databases === undefined ? undefined : parseDatabaseList(flags.databases),
     existing: flags.replace ? 'replace' : flags.resume ? 'keep' : 'refuse',
     keepsLayouts: flags.keepLayouts,
@@ -178,7 +178,7 @@ async function restore(archive: Archive, flags: BackupFlags, link: NodeLink): Pr
   return 0;
 }
 
-async function pruneOld(archive: Archive, flags: BackupFlags, link: NodeLink): Promise<number> {
+async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const { keep, dryRun: isDryRun, allStores: isForAllStores } = flags;
   if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7');
   const plan = isForAllStores ? undefined : await planIfAnswered(link);
@@ -192,7 +192,7 @@ async function pruneOld(archive: Archive, flags: BackupFlags, link: NodeLink): P
 }
 
 /** Pruning must work without a node, because it may be needed to free the disk on which the node has stopped. */
-async function planIfAnswered(link: NodeLink): Promise<Plan | undefined> {
+async function planIfAnswered(link: NodeConnections): Promise<BackupPlan | undefined> {
   try {
     return await link.firstPlan();
   } catch (error) {
@@ -206,7 +206,7 @@ async function planIfAnswered(link: NodeLink): Promise<Plan | undefined> {
  * Lets the action clean up and report, and then ends the process by the same signal, so that a calling script also
  * stops. A second signal ends it at once.
  */
-function cancelOnSignal(link: NodeLink): void {
+function cancelOnSignal(link: NodeConnections): void {
   const cancel = (signal: NodeJS.Signals): void => {
     for (const one of SIGNALS) process.off(one, cancel);
     process.once('exit', () => process.kill(process.pid, signal));
@@ -217,10 +217,10 @@ function cancelOnSignal(link: NodeLink): void {
 
 function withProgress<T>(
   label: string,
-  shares: readonly StoredShare[],
+  shares: readonly StoredPartition[],
   work: (add: (sizeBytes: number) => void) => Promise<T>,
 ): Promise<T> {
-  const state = { doneBytes: 0, totalBytes: totalOf(shares, ({ dataBytes }) => dataBytes) };
+  const state = { doneBytes: 0, totalBytes: sumBy(shares, ({ dataBytes }) => dataBytes) };
   const line = showProgress(label, () => state);
   return work((sizeBytes) => (state.doneBytes += sizeBytes)).finally(() => line.end());
 }

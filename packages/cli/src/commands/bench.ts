@@ -1,19 +1,19 @@
 /** `torc bench`: generates load on a node or ring and reports throughput and latency. */
 import process from 'node:process';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { Store } from '@torc/client/api/store';
 import { Command, Option } from 'commander';
 import { MIN_VALUE_BYTES } from '../bench/bench-values.ts';
 import { benchJson, benchText, type BenchResult } from '../bench/bench-text.ts';
-import { Figures } from '../bench/figures.ts';
-import { Load, type LoadOptions } from '../bench/load.ts';
-import { Pace } from '../bench/pace.ts';
+import { BenchStatistics } from '../bench/bench-statistics.ts';
+import { LoadGenerator, type LoadOptions } from '../bench/load-generator.ts';
+import { RequestPacer } from '../bench/request-pacer.ts';
 import { addDataOptions, levelOption, type DataFlags } from '../flags/data-flags.ts';
-import { connectTo, FAILED, reportErrors } from '../keys/with-store.ts';
+import { connectTo, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 import { statusLine, type StatusLine } from '../terminal.ts';
-import { parseDuration, parseSize, wholeIn } from '../flags/flag-values.ts';
+import { parseDuration, parseSize, integerParser } from '../flags/flag-values.ts';
 
 interface BenchFlags extends DataFlags, Omit<LoadOptions, 'reads'> {
   /** The percentage of requests that are reads. */
@@ -44,7 +44,7 @@ export function benchCommand(): Command {
   for (const option of loadOptions()) command.addOption(option.helpGroup('Load:'));
   for (const option of lengthOptions()) command.addOption(option.helpGroup('Duration and rate:'));
   addDataOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc bench --time 3s', 'send 50% reads and 50% writes at full speed'],
       ['torc bench --fill --reads 95 --distribution zipfian --time 3s', ''],
@@ -60,8 +60,8 @@ export function benchCommand(): Command {
 }
 
 function loadOptions(): readonly Option[] {
-  const whole = (flag: string, about: string, usual: number, least: number, most: number): Option =>
-    new Option(flag, about).default(usual).argParser(wholeIn(least, most));
+  const whole = (flag: string, about: string, usual: number, min: number, max: number): Option =>
+    new Option(flag, about).default(usual).argParser(integerParser(min, max));
   return [
     whole('--keys <number>', 'number of distinct keys', 10_000, 1, MAX_KEYS),
     new Option('--distribution <kind>', 'how keys are chosen; zipfian sends most requests to a few hot keys')
@@ -95,9 +95,9 @@ function lengthOptions(): readonly Option[] {
       .argParser(parseDuration),
     new Option('--requests <number>', 'stop after this many requests')
       .default(NO_LIMIT, 'no limit')
-      .argParser(wholeIn(1, 1e12)),
+      .argParser(integerParser(1, 1e12)),
     new Option('--rate <number>', 'send this many requests per second, even if replies are slow').argParser(
-      wholeIn(1, 10_000_000),
+      integerParser(1, 10_000_000),
     ),
   ];
 }
@@ -113,7 +113,7 @@ async function bench(flags: BenchFlags): Promise<number> {
     line.end();
     if (flags.json) printJson(benchJson(result));
     else process.stdout.write(benchText(result));
-    return result.figures.failures + result.figures.wrong === 0 ? 0 : FAILED;
+    return result.figures.failures + result.figures.wrong === 0 ? 0 : EXIT_FAILED;
   } finally {
     line.end();
     await Promise.all(stores.map((store) => store.close()));
@@ -136,12 +136,12 @@ async function measure(
   line: StatusLine,
 ): Promise<BenchResult> {
   const { rate, requests, time: timeMs, keys, reads, fill } = flags;
-  const figures = new Figures();
-  const load = new Load(stores, { ...flags, reads: reads / 100 }, figures);
+  const figures = new BenchStatistics();
+  const load = new LoadGenerator(stores, { ...flags, reads: reads / 100 }, figures);
   if (fill)
     await load.fill(stop, (done) => line.show(() => `filling: ${Math.floor((done / keys) * 100)} % of ${keys} keys`));
   const cpuBefore = process.cpuUsage();
-  const pace = new Pace({ rate, requests, timeMs }, stop);
+  const pace = new RequestPacer({ rate, requests, timeMs }, stop);
   const shown = setInterval(() => line.show(() => progressText(figures, pace)), SHOWN_EVERY_MS);
   try {
     await load.run(pace);
@@ -155,7 +155,7 @@ async function measure(
   return { figures, seconds, neverBegun, rate, busy, isStopped: stop.aborted, verifies: flags.verify };
 }
 
-function progressText({ all, failures }: Figures, { startMs }: Pace): string {
+function progressText({ all, failures }: BenchStatistics, { startMs }: RequestPacer): string {
   const seconds = (performance.now() - startMs) / 1000;
   const failed = failures === 0 ? '' : `  ${failures} failed`;
   const perSecond = Math.round(all.count / seconds).toLocaleString('en');

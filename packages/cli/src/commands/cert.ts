@@ -3,19 +3,19 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import { NAME } from '@torc/server/join/peer-list';
-import { CredentialError, credentialText } from '@torc/server/process/credential-files';
-import { codeOf } from '@torc/server/process/error-code';
+import { NAME_PATTERN } from '@torc/server/join/peer-list';
+import { CredentialError, readCredentialFile } from '@torc/server/process/credential-files';
+import { errorCodeOf } from '@torc/server/process/error-code';
 import { PRIVATE_MODE } from '@torc/server/process/file-access';
 import { replaceFile } from '@torc/server/process/replace-file';
 import type { KeyPair } from '@torc/server/tls/authority';
-import { certificatesIn, privateKeyIn } from '@torc/server/tls/certificates';
-import { hostOf } from '@torc/server/net/endpoint';
+import { parsePemCertificates, parsePemPrivateKey } from '@torc/server/tls/certificates';
+import { normalizeHost } from '@torc/server/net/endpoint';
 import { setExitCode } from '../exit.ts';
-import { parseWhole } from '../flags/flag-values.ts';
+import { parseInteger } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 type Kind = 'init' | 'node' | 'client';
 
@@ -53,11 +53,11 @@ export function certCommand(): Command {
     .option(
       '--days <number>',
       `validity in days (default: ${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for a CA)`,
-      (text) => parseWhole(text, 1, 36_500),
+      (text) => parseInteger(text, 1, 36_500),
     )
     .option('--force', 'renew the certificate of a node or client, overwriting its files', false)
     .option('--json', 'print the result as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc cert init', 'certs/ca.crt and certs/ca.key'],
       ['torc cert node n1 --host db1.example.com', 'certs/n1.crt and certs/n1.key'],
@@ -74,7 +74,7 @@ export function certCommand(): Command {
     try {
       await make(kind, name ?? AUTHORITY, flags);
     } catch (error) {
-      if (!(error instanceof CredentialError) && codeOf(error) === '') throw error;
+      if (!(error instanceof CredentialError) && errorCodeOf(error) === '') throw error;
       process.stderr.write(`torc: ${(error as Error).message}\n`);
       setExitCode(1);
     }
@@ -92,22 +92,24 @@ function mistakeIn(kind: Kind, name: string | undefined, { host }: CertFlags): s
   if (name === undefined) return `missing ${kind} name: use torc cert ${kind} NAME`;
   if (name.toLowerCase() === AUTHORITY)
     return `the name ${name} is reserved for the certificate authority: choose another name`;
-  return NAME.test(name) ? undefined : `"${name}" is not a valid name: use up to 64 letters, digits, dots, _ and -`;
+  return NAME_PATTERN.test(name)
+    ? undefined
+    : `"${name}" is not a valid name: use up to 64 letters, digits, dots, _ and -`;
 }
 
 async function make(kind: Kind, name: string, { dir, host = [], days, force, json }: CertFlags): Promise<void> {
   const [certFile, keyFile] = [join(dir, `${name}.crt`), join(dir, `${name}.key`)];
   const existing = [certFile, keyFile].find((file) => existsSync(file));
   if (existing !== undefined && (kind === 'init' || !force)) {
-    const cure =
+    const remedy =
       kind === 'init' ? 'a CA is never overwritten, so use another --dir for a new one' : 'use --force to renew it';
-    throw new CredentialError(`${existing} already exists: ${cure}`);
+    throw new CredentialError(`${existing} already exists: ${remedy}`);
   }
-  const { issue, makeAuthority } = await import('@torc/server/tls/authority');
+  const { issueCertificate: issue, createAuthority: makeAuthority } = await import('@torc/server/tls/authority');
   const authority = kind === 'init' ? undefined : authorityIn(dir);
   const wantedMs = Date.now() + (days ?? (kind === 'init' ? AUTHORITY_DAYS : CERTIFICATE_DAYS)) * DAY_MS;
   const endsMs = Math.min(wantedMs, authority?.endsMs ?? Infinity);
-  const hosts = kind === 'node' ? [...new Set([hostOf(name) ?? [], host, LOOPBACK].flat())] : [];
+  const hosts = kind === 'node' ? [...new Set([normalizeHost(name) ?? [], host, LOOPBACK].flat())] : [];
   const role = kind === 'node' ? 'node' : 'client';
   const { cert, key } = await (authority ? issue(authority, { role, name, hosts, endsMs }) : makeAuthority(endsMs));
   mkdirSync(dir, { recursive: true });
@@ -127,8 +129,10 @@ function authorityIn(dir: string): KeyPair & { readonly endsMs: number } {
       `${keyFile} does not exist: run torc cert init first, or set --dir to the directory of the CA`,
     );
   }
-  const key = privateKeyIn(keyFile, credentialText(keyFile));
-  const cert = certificatesIn(certFile, credentialText(certFile)).find((one) => one.ca && one.checkPrivateKey(key));
+  const key = parsePemPrivateKey(keyFile, readCredentialFile(keyFile));
+  const cert = parsePemCertificates(certFile, readCredentialFile(certFile)).find(
+    (one) => one.ca && one.checkPrivateKey(key),
+  );
   if (cert === undefined)
     throw new CredentialError(
       `${keyFile} does not match any CA certificate in ${certFile}: the key and the certificate must belong to the same CA`,

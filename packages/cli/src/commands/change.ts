@@ -5,13 +5,13 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { addressText, parseAddress } from '@torc/server/join/node-address';
 import { PeerListError } from '@torc/server/join/peer-list';
-import { MEMBER_HELP, memberName } from '../changes/member-name.ts';
-import { type ChangeFlags, runChange } from '../changes/run-change.ts';
-import { databases } from '../flags/database-list.ts';
-import { wholeIn } from '../flags/flag-values.ts';
+import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
+import { type ChangeFlags, runChange } from '../membership-changes/run-change.ts';
+import { parseDatabasesArgument } from '../flags/database-list.ts';
+import { integerParser } from '../flags/flag-values.ts';
 import { addNodeOptions } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
-import { type Lesson, teach } from '../teach.ts';
+import { type CommandHelp, addExamples } from '../command-help.ts';
 
 const ADDRESS = 'host:port of a node that was started with --standby; append @peer-port if it uses a custom peer port';
 
@@ -22,13 +22,17 @@ export function addCommand(): Command {
       'Add a standby node to the ring, and move its share of the replicas to it. Adding a node to a standalone node creates a ring.',
     )
     .argument('<address>', ADDRESS, address)
-    .option('--sharded <list>', 'when a standalone node becomes a ring: the databases to shard at once', databases)
+    .option(
+      '--sharded <list>',
+      'when a standalone node becomes a ring: the databases to shard at once',
+      parseDatabasesArgument,
+    )
     .option(
       '--unsharded <list>',
       'when a standalone node becomes a ring: the databases that stay unsharded; all others are sharded',
-      databases,
+      parseDatabasesArgument,
     );
-  const examples: Lesson['examples'] = [
+  const examples: CommandHelp['examples'] = [
     ['torc add 127.0.0.1:7382 --dry-run', 'show the plan only'],
     ['torc add 127.0.0.1:7382 --yes', ''],
   ];
@@ -51,9 +55,9 @@ export function removeCommand(): Command {
     .description(
       'Move the replicas of a member to the other members, and remove it from the ring. This also works if the member is down.',
     )
-    .argument('<node>', MEMBER_HELP, trimmed)
+    .argument('<node>', MEMBER_ARGUMENT_HELP, trimmed)
     .option('--fewer-copies', 'proceed even if too few hosts remain to hold all copies of each key', false);
-  const examples: Lesson['examples'] = [
+  const examples: CommandHelp['examples'] = [
     ['torc remove n4 --dry-run', 'show the plan only'],
     ['torc remove n4 --yes', ''],
   ];
@@ -73,7 +77,7 @@ export function replaceCommand(): Command {
     )
     .argument('<node>', 'name or host:port of the member to replace', trimmed)
     .argument('<address>', ADDRESS, address);
-  const examples: Lesson['examples'] = [
+  const examples: CommandHelp['examples'] = [
     ['torc replace n3 127.0.0.1:7383 --dry-run', 'show the plan only'],
     ['torc replace n3 127.0.0.1:7383 --dry-run --json | jq .plan.bytes', ''],
   ];
@@ -89,13 +93,13 @@ export function weightCommand(): Command {
     .description(
       'Set the weight of a member, and move replicas until every member holds a share proportional to its weight.',
     )
-    .argument('<node>', MEMBER_HELP, trimmed)
+    .argument('<node>', MEMBER_ARGUMENT_HELP, trimmed)
     .argument(
       '<weight>',
       'the new weight, an integer; members start with 1 unless --weight was set',
-      wholeIn(1, 65_535),
+      integerParser(1, 65_535),
     );
-  const examples: Lesson['examples'] = [
+  const examples: CommandHelp['examples'] = [
     ['torc weight n2 2 --dry-run', 'show the plan for giving n2 a double share of the data'],
     ['torc weight n2 2 --yes --no-wait', ''],
   ];
@@ -108,7 +112,7 @@ export function rebalanceCommand(): Command {
     .description(
       'Recompute the placement of replicas for the current members, and move replicas accordingly. In a ring of more than nine members, this also regroups partitions so that each member replicates with only a few others. Regrouping makes writes cheaper, but can move two thirds of the data.',
     );
-  const examples: Lesson['examples'] = [
+  const examples: CommandHelp['examples'] = [
     ['torc rebalance --dry-run', 'show whether any replicas would move'],
     ['torc rebalance --yes', ''],
   ];
@@ -124,14 +128,18 @@ export function addChangeOptions(command: Command): void {
   addNodeOptions(command);
 }
 
-function changing(command: Command, lesson: Lesson, order: (args: readonly unknown[]) => readonly string[]): Command {
+function changing(
+  command: Command,
+  help: CommandHelp,
+  order: (args: readonly unknown[]) => readonly string[],
+): Command {
   addChangeOptions(command);
-  teach(command, lesson);
+  addExamples(command, help);
   return command.action(() =>
     reportErrors(async () => {
       const flags = command.opts<ChangeFlags>();
       const args = command.processedArgs.map(String);
-      if (command.registeredArguments[0]?.name() === 'node') args[0] = await memberName(flags, args[0] ?? '');
+      if (command.registeredArguments[0]?.name() === 'node') args[0] = await resolveMemberName(flags, args[0] ?? '');
       return runChange(order(args), flags);
     }),
   );

@@ -6,13 +6,13 @@ import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError } from '@torc/server/net/ask-server';
 import type { CompactionStatus } from '@torc/storage/background/manual-compaction';
 import { ErrorReply } from '@torc/wire/resp/reply';
-import { ask, type Asked, askStatus } from '../ask-node.ts';
+import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 const POLL_MS = 200;
 
@@ -34,7 +34,7 @@ interface CompactFlags extends NodeFlags {
 interface Target {
   readonly node: string;
   /** The address and credentials for connecting to the member, or `undefined` if its address is not known. */
-  readonly asked: Asked | undefined;
+  readonly endpoint: NodeEndpoint | undefined;
 }
 
 /** An element of `nodes` in the JSON output. The sizes are missing for a node that never answered. */
@@ -54,7 +54,7 @@ export function compactCommand(): Command {
     .option('--no-wait', 'exit as soon as the compaction has started')
     .option('--json', 'print the output as JSON', false);
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc compact', 'compact all members and show their sizes'],
       ['torc compact --node n2 --json', ''],
@@ -90,15 +90,15 @@ async function compact(flags: CompactFlags): Promise<number> {
 }
 
 async function targetsOf({ host, port, credentials, node: wanted }: CompactFlags): Promise<Target[]> {
-  const asked = { host, port, credentials };
+  const endpoint = { host, port, credentials };
   const address = addressOf(host, port);
-  const { ring, places = {} } = await askStatus(asked);
+  const { ring, places = {} } = await askStatus(endpoint);
   // Send a status request to the node that the CLI is connected to before contacting the other members. If the user
   // lacks permission or the server is too old, the command then fails with one error instead of one per member.
-  await askCompaction(asked, ['TORC.COMPACT', 'STATUS']);
+  await askCompaction(endpoint, ['TORC.COMPACT', 'STATUS']);
   if (ring === undefined) {
     if (wanted !== undefined) throw new AskError(`${address} is a standalone node`, 'leave out --node');
-    return [{ node: address, asked }];
+    return [{ node: address, endpoint }];
   }
   const names = ring.members.map(({ node }) => node);
   if (wanted !== undefined && !names.includes(wanted)) {
@@ -106,14 +106,17 @@ async function targetsOf({ host, port, credentials, node: wanted }: CompactFlags
   }
   return (wanted === undefined ? names : [wanted]).map((node) => {
     const place = places[node];
-    return { node, asked: node === ring.node ? asked : place && { ...asked, host: place.host, port: place.respPort } };
+    return {
+      node,
+      endpoint: node === ring.node ? endpoint : place && { ...endpoint, host: place.host, port: place.respPort },
+    };
   });
 }
 
-async function request({ node, asked }: Target, words: readonly string[]): Promise<NodeResult> {
-  if (asked === undefined) return { node, state: 'unavailable', error: 'the address of this member is not known' };
+async function request({ node, endpoint }: Target, words: readonly string[]): Promise<NodeResult> {
+  if (endpoint === undefined) return { node, state: 'unavailable', error: 'the address of this member is not known' };
   try {
-    const { state, ...sizes } = await askCompaction(asked, words);
+    const { state, ...sizes } = await askCompaction(endpoint, words);
     const error = ERRORS[state];
     return { node, state: state === 'idle' ? 'interrupted' : state, ...sizes, ...(error !== undefined && { error }) };
   } catch (error) {
@@ -122,10 +125,10 @@ async function request({ node, asked }: Target, words: readonly string[]): Promi
   }
 }
 
-async function askCompaction(asked: Asked, words: readonly string[]): Promise<CompactionStatus> {
-  const reply = await ask(asked, words, REPLY_TIMEOUT_MS);
+async function askCompaction(endpoint: NodeEndpoint, words: readonly string[]): Promise<CompactionStatus> {
+  const reply = await askNode(endpoint, words, REPLY_TIMEOUT_MS);
   if (reply instanceof Uint8Array) return JSON.parse(Buffer.from(reply).toString('utf8')) as CompactionStatus;
-  const address = addressOf(asked.host, asked.port);
+  const address = addressOf(endpoint.host, endpoint.port);
   const text = reply instanceof ErrorReply ? reply.text : 'an unexpected reply';
   if (text.startsWith('ERR unknown command'))
     throw new AskError(`${address} runs an older release that does not support torc compact`);

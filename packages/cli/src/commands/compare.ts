@@ -3,16 +3,16 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import type { ClusterView } from '@torc/server/health/cluster-view';
-import { ask, askStatus } from '../ask-node.ts';
-import { compareRing } from '../convergence/compare-ring.ts';
+import { askNode, askStatus } from '../ask-node.ts';
+import { compareReplicas } from '../convergence/compare-replicas.ts';
 import { comparisonJson, comparisonText } from '../convergence/comparison-text.ts';
-import { barText, progressLine } from '../convergence/progress.ts';
+import { partitionProgressText, progressLine } from '../convergence/progress.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom } from '../ring-text/cluster-view.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { countText } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 export function verifyCommand(): Command {
   const command = new Command('verify')
@@ -22,7 +22,7 @@ export function verifyCommand(): Command {
     );
   addNodeOptions(command);
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc verify', 'list the keys that differ'],
       ['torc verify --json | jq .partitions', ''],
@@ -40,7 +40,7 @@ export function repairCommand(): Command {
   addNodeOptions(command);
   command.option('--wait', 'show progress and wait until all replicas are identical', false);
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc repair --wait', 'repair the replicas, and list the repairs when done'],
       ['torc repair', 'repair in the background'],
@@ -55,7 +55,7 @@ export function repairCommand(): Command {
 }
 
 async function ringOf(flags: NodeFlags): Promise<ClusterView> {
-  const view = await viewFrom(await askStatus(flags), flags.credentials);
+  const view = await fetchClusterView(await askStatus(flags), flags.credentials);
   if (view !== undefined) return view;
   throw new AskError(
     'this is a standalone node, so there are no replicas to compare',
@@ -65,8 +65,8 @@ async function ringOf(flags: NodeFlags): Promise<ClusterView> {
 
 async function compare(flags: NodeFlags, view: ClusterView, aim: 'verify' | 'repair'): Promise<number> {
   const line = progressLine();
-  const onProgress = (settled: number, all: number): void => line.show(() => barText(settled, all));
-  const results = await compareRing(flags, view, aim, onProgress).finally(() => line.end());
+  const onProgress = (settled: number, all: number): void => line.show(() => partitionProgressText(settled, all));
+  const results = await compareReplicas(flags, view, aim, onProgress).finally(() => line.end());
   if (flags.json) printJson(comparisonJson(results));
   else process.stdout.write(comparisonText(results));
   return results.every(({ verdict }) => verdict === 'equal') ? 0 : 1;
@@ -77,7 +77,7 @@ async function beginRepair({ credentials, json }: NodeFlags, { answers, places }
   let partitions = 0;
   for (const [node, answer] of answers) {
     const place = answer instanceof AskError ? undefined : places[node];
-    const reply = place && (await ask({ host: place.host, port: place.respPort, credentials }, ['TORC.REPAIR']));
+    const reply = place && (await askNode({ host: place.host, port: place.respPort, credentials }, ['TORC.REPAIR']));
     if (typeof reply === 'number') partitions += reply;
     else skipped.push(node);
   }

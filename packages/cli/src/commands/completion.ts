@@ -2,12 +2,12 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import { bashScript } from '../completion/bash-script.ts';
-import { completed, type CompletedCommand } from '../completion/completed.ts';
+import { completionsOf, type CommandCompletion } from '../completion/completions.ts';
 import { fishScript } from '../completion/fish-script.ts';
 import { zshScript } from '../completion/zsh-script.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
-const SCRIPTS: Readonly<Record<'bash' | 'zsh' | 'fish', (commands: readonly CompletedCommand[]) => string>> = {
+const SCRIPTS: Readonly<Record<'bash' | 'zsh' | 'fish', (commands: readonly CommandCompletion[]) => string>> = {
   bash: bashScript,
   zsh: zshScript,
   fish: fishScript,
@@ -18,7 +18,7 @@ export function completionCommand(program: Command): Command {
     .summary('print a shell completion script')
     .description('Print a script for your shell to complete commands, options and their values.')
     .addArgument(new Argument('<shell>').choices(Object.keys(SCRIPTS)));
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['eval "$(torc completion bash)"', 'enable completion in bash; add to ~/.bashrc to keep it'],
       ['torc completion zsh', 'print the zsh script; eval it in ~/.zshrc, after compinit'],
@@ -26,6 +26,6 @@ export function completionCommand(program: Command): Command {
     ],
   });
   return command.action((shell: keyof typeof SCRIPTS) => {
-    process.stdout.write(SCRIPTS[shell](completed(program)));
+    process.stdout.write(SCRIPTS[shell](completionsOf(program)));
   });
 }

@@ -3,7 +3,13 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { countOf, hasConverged, type Pending, pendingOf, pendingText } from '@torc/server/health/pending';
+import {
+  backlogTotal,
+  hasConverged,
+  type ReplicationBacklog,
+  replicationBacklogOf,
+  backlogText,
+} from '@torc/server/health/replication-backlog';
 import type { ClusterView } from '@torc/server/health/cluster-view';
 import { askStatus } from '../ask-node.ts';
 import { progressLine } from '../convergence/progress.ts';
@@ -11,10 +17,10 @@ import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom } from '../ring-text/cluster-view.ts';
-import { teach } from '../teach.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
+import { addExamples } from '../command-help.ts';
 
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /**
  * How long `torc converge` waits without `--wait`, so that replication messages already in flight can reach the
@@ -22,7 +28,7 @@ const LOOK_MS = 200;
  */
 const FRAMES_MS = 1000;
 
-const NOTHING: Pending = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] };
+const NOTHING: ReplicationBacklog = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] };
 
 interface ConvergeFlags extends NodeFlags {
   readonly wait: boolean;
@@ -41,7 +47,7 @@ export function convergeCommand(): Command {
   const timeout = new Option('--timeout <time>', 'maximum time to wait, such as 90s, 5m or 1h; implies --wait');
   command.addOption(timeout.argParser(parseDuration).implies({ wait: true }));
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc converge --wait', 'wait until all replicas have caught up'],
       ['torc converge --timeout 5m --json', ''],
@@ -51,27 +57,30 @@ export function convergeCommand(): Command {
 }
 
 async function converge(flags: ConvergeFlags): Promise<number> {
-  const first = await viewFrom(await askStatus(flags), flags.credentials);
+  const first = await fetchClusterView(await askStatus(flags), flags.credentials);
   const { converged, pending } =
     first === undefined ? { converged: true, pending: NOTHING } : await watch(first, flags);
-  if (flags.json) printJson({ converged, pending: countOf(pending), ...pending });
+  if (flags.json) printJson({ converged, pending: backlogTotal(pending), ...pending });
   else if (converged) process.stdout.write('converged: every replica has every write, and all hints are delivered\n');
   else
-    process.stdout.write(`not converged: ${pendingText(pending) || 'the latest writes are still being replicated'}\n`);
+    process.stdout.write(`not converged: ${backlogText(pending) || 'the latest writes are still being replicated'}\n`);
   return converged ? 0 : 1;
 }
 
-async function watch(first: ClusterView, flags: ConvergeFlags): Promise<{ converged: boolean; pending: Pending }> {
+async function watch(
+  first: ClusterView,
+  flags: ConvergeFlags,
+): Promise<{ converged: boolean; pending: ReplicationBacklog }> {
   const { wait, timeout = Number.POSITIVE_INFINITY } = flags;
   const untilMs = performance.now() + (wait ? timeout : FRAMES_MS);
   const line = progressLine();
   try {
     for (let view = first; ; ) {
-      const pending = pendingOf(view);
-      const count = countOf(pending);
+      const pending = replicationBacklogOf(view);
+      const count = backlogTotal(pending);
       if (performance.now() >= untilMs || (!wait && count > 0)) return { converged: false, pending };
-      if (count > 0) line.show(() => `${count} pending: ${pendingText(pending)}`);
-      await sleep(LOOK_MS);
+      if (count > 0) line.show(() => `${count} pending: ${backlogText(pending)}`);
+      await sleep(POLL_MS);
       const next = await viewAgain(view, flags);
       if (hasConverged(view, next)) return { converged: true, pending };
       view = next;
@@ -85,9 +94,9 @@ async function watch(first: ClusterView, flags: ConvergeFlags): Promise<{ conver
 async function viewAgain(view: ClusterView, flags: ConvergeFlags): Promise<ClusterView> {
   const others = Object.values(view.places).map(({ host, respPort }) => ({ ...flags, host, port: respPort }));
   let failure: unknown;
-  for (const asked of [flags, ...others]) {
+  for (const endpoint of [flags, ...others]) {
     try {
-      return (await viewFrom(await askStatus(asked), flags.credentials)) ?? view;
+      return (await fetchClusterView(await askStatus(endpoint), flags.credentials)) ?? view;
     } catch (error) {
       if (!(error instanceof AskError)) throw error;
       failure ??= error;

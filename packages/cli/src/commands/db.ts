@@ -2,18 +2,18 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DatabaseStatus, Layout } from '@torc/server/status';
-import { closedProblems } from '@torc/server/health/database-text';
+import { closedDatabaseProblems } from '@torc/server/health/database-text';
 import { parseDatabaseList } from '@torc/server/join/database-list';
-import { askRing, ChangeList } from '../changes/ask-changes.ts';
-import { checkUses, useNotes, verdictCell } from '../changes/database-uses.ts';
-import { followLayouts, layoutChangeLines } from '../changes/follow-layouts.ts';
-import { reportRefusal } from '../changes/run-change.ts';
-import { databases } from '../flags/database-list.ts';
+import { askOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
+import { checkSafeToShard, shardingWarnings, shardingVerdictCell } from '../membership-changes/sharding-warnings.ts';
+import { waitForLayoutChanges, layoutChangeLines } from '../membership-changes/wait-for-layouts.ts';
+import { reportRefusal } from '../membership-changes/run-change.ts';
+import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { figure, renderTable, sizeCell } from '../table.ts';
-import { teach } from '../teach.ts';
+import { numericCell, renderTable, sizeCell } from '../table.ts';
+import { addExamples } from '../command-help.ts';
 
 const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, Layout>;
 
@@ -29,12 +29,12 @@ export function dbCommand(): Command {
     .addArgument(
       new Argument('[action]').choices(['list', ...Object.keys(LAYOUTS), 'cancel', 'clear-uses']).default('list'),
     )
-    .argument('[databases]', 'database numbers, such as 3, 1-15 or 1,4-6', databases)
+    .argument('[databases]', 'database numbers, such as 3, 1-15 or 1,4-6', parseDatabasesArgument)
     .option('--force', 'shard a database although it has run commands that would then fail', false)
     .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the output as JSON', false);
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc db', 'list the databases'],
       ['torc db shard 15', 'spread the keys of database 15 over all nodes'],
@@ -52,14 +52,14 @@ export function dbCommand(): Command {
     if (action === 'cancel') return reportErrors(() => show(flags, ['CANCEL', list]));
     if (action === 'clear-uses') return reportErrors(() => show(flags, ['CLEARUSES', list]));
     return reportErrors(async () => {
-      const refusal = action === 'shard' ? await checkUses(flags, list) : undefined;
+      const refusal = action === 'shard' ? await checkSafeToShard(flags, list) : undefined;
       return refusal === undefined ? change(flags, list, LAYOUTS[action]) : reportRefusal(refusal, flags.json);
     });
   });
 }
 
 async function show(flags: NodeFlags, words: readonly string[]): Promise<number> {
-  const all = await askRing<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
+  const all = await askOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
   if ('refused' in all) return reportRefusal(all, flags.json);
   print(all, flags);
   return 0;
@@ -67,9 +67,9 @@ async function show(flags: NodeFlags, words: readonly string[]): Promise<number>
 
 async function change(flags: DbFlags, list: string, layout: Layout): Promise<number> {
   const wanted = parseDatabaseList(list);
-  const begun = await askRing<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
+  const begun = await askOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
   if ('refused' in begun) return reportRefusal(begun, flags.json);
-  const all = flags.wait ? await followLayouts(new ChangeList(flags), begun, wanted) : begun;
+  const all = flags.wait ? await waitForLayoutChanges(new ChangePoller(flags), begun, wanted) : begun;
   print(all, flags);
   const lacking = all.filter((one) => wanted.includes(one.db) && (one.change ?? one).layout !== layout);
   if (lacking.length === 0) return 0;
@@ -87,16 +87,16 @@ function listText(all: readonly DatabaseStatus[]): string {
     DB: db,
     NAME: name,
     LAYOUT: isClosed ? `${layout}, closed` : layout,
-    KEYS: keys ?? figure('?'),
+    KEYS: keys ?? numericCell('?'),
     SIZE: sizeCell(bytes ?? undefined),
     LEADER: leader ?? '-',
-    'IF SHARDED': verdictCell(use),
+    'IF SHARDED': shardingVerdictCell(use),
   }));
   const notes = [
     'KEYS and SIZE are estimates for one copy. SIZE omits recent writes that are not yet flushed to tables.',
     ...layoutChangeLines(all),
-    ...useNotes(all),
-    ...closedProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
+    ...shardingWarnings(all),
+    ...closedDatabaseProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
   return `${renderTable(rows)}\n${notes.join('\n')}\n`;
 }

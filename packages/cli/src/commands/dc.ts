@@ -1,14 +1,14 @@
 /** `torc dc`: lists the data centres, takes one out of service, and brings it back. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import type { DcAction, DcPlan, DcStatus, TimedPlan } from '@torc/server/status';
-import { askRing } from '../changes/ask-changes.ts';
-import { type ChangeFlags, reportRefusal, runChange } from '../changes/run-change.ts';
+import type { DcAction, DcPlan, DcStatus, PlanWithEstimate } from '@torc/server/status';
+import { askOrRefusal } from '../membership-changes/ask-changes.ts';
+import { type ChangeFlags, reportRefusal, runChange } from '../membership-changes/run-change.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, renderTable } from '../table.ts';
-import { teach } from '../teach.ts';
-import { paint } from '../terminal.ts';
+import { addExamples } from '../command-help.ts';
+import { colourText } from '../terminal.ts';
 import { addChangeOptions } from './change.ts';
 
 interface DcFlags extends ChangeFlags {
@@ -29,7 +29,7 @@ export function dcCommand(): Command {
       false,
     );
   addChangeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc dc', 'list the data centres'],
       ['torc dc evacuate east --dry-run', 'show the plan only'],
@@ -50,7 +50,7 @@ export function dcCommand(): Command {
 }
 
 async function list(flags: DcFlags): Promise<number> {
-  const dcs = await askRing<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
+  const dcs = await askOrRefusal<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
   if ('refused' in dcs) return reportRefusal(dcs, flags.json);
   const rows = dcs.map(({ dc, state, members, down, voters, replicas }) => ({
     DC: dc,
@@ -65,8 +65,8 @@ async function list(flags: DcFlags): Promise<number> {
   return 0;
 }
 
-function dcPlanText({ copies, fenced, atRisk, stranded, replacesVoters }: DcPlan & TimedPlan): string {
-  const lost = `${paint('red', 'loss:')} ${countText(atRisk, 'partition')} may lose acknowledged writes; add --accept-loss to proceed.`;
+function dcPlanText({ copies, fenced, atRisk, stranded, replacesVoters }: DcPlan & PlanWithEstimate): string {
+  const lost = `${colourText('red', 'loss:')} ${countText(atRisk, 'partition')} may lose acknowledged writes; add --accept-loss to proceed.`;
   const lines = [
     ...copies.flatMap(({ placementClass, before, after }) =>
       before === after
@@ -85,7 +85,7 @@ function dcPlanText({ copies, fenced, atRisk, stranded, replacesVoters }: DcPlan
         ? ['Every acknowledged write is on at least one reachable replica, so no write is lost.']
         : []),
     ...(stranded > 0
-      ? [`${paint('yellow', 'note:')} no replica of ${countText(stranded, 'partition')} is reachable.`]
+      ? [`${colourText('yellow', 'note:')} no replica of ${countText(stranded, 'partition')} is reachable.`]
       : []),
   ];
   return lines.map((line) => `${line}\n`).join('');

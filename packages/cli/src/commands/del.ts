@@ -2,12 +2,12 @@
 import process from 'node:process';
 import type { BatchResult } from '@torc/client/api/store';
 import { Command } from 'commander';
-import { jsonBytes, quoted } from '@torc/server/shown-bytes';
-import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
-import { errorLine, FAILED, withStore } from '../keys/with-store.ts';
+import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { errorLine, EXIT_FAILED, withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 /** Keys per batch. */
 const BATCH_KEYS = 1000;
@@ -19,7 +19,7 @@ export function delCommand(): Command {
     .description('Delete keys. Each key is deleted separately, so one failure does not stop the others.')
     .argument('<keys...>');
   addKeyOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc del greeting', ''],
       ['torc del code backup --json', ''],
@@ -31,7 +31,7 @@ export function delCommand(): Command {
 
 async function del(names: readonly string[], flags: KeyFlags): Promise<void> {
   await withStore(flags, async (store) => {
-    const keys = names.map((name) => keyOf(name, flags));
+    const keys = names.map((name) => parseKeyArgument(name, flags));
     const options = { timeoutMs: BATCH_MS, ...(flags.level === undefined ? {} : { level: flags.level }) };
     const results: BatchResult[] = [];
     for (let from = 0; from < keys.length; from += BATCH_KEYS) {
@@ -39,9 +39,9 @@ async function del(names: readonly string[], flags: KeyFlags): Promise<void> {
       results.push(...(await store.batch(operations, options)));
     }
     const outcomes = results.map(outcomeOf);
-    if (flags.json) printJson(keys.map((key, at) => ({ key: jsonBytes(key), ...outcomes[at] })));
+    if (flags.json) printJson(keys.map((key, at) => ({ key: toJsonBytes(key), ...outcomes[at] })));
     else print(keys, outcomes);
-    return outcomes.every(({ outcome }) => outcome === 'deleted') ? 0 : FAILED;
+    return outcomes.every(({ outcome }) => outcome === 'deleted') ? 0 : EXIT_FAILED;
   });
 }
 
@@ -60,7 +60,7 @@ function print(keys: readonly Uint8Array[], outcomes: readonly Outcome[]): void 
   process.stdout.write(`deleted ${countText(deleted, 'key')}\n`);
   for (const [at, { outcome, error }] of outcomes.entries()) {
     if (outcome === 'deleted') continue;
-    const name = quoted(keys[at] as Uint8Array);
+    const name = quoteBytes(keys[at] as Uint8Array);
     process.stderr.write(
       `torc: ${name} ${error === undefined ? 'does not exist' : `could not be deleted: ${error}`}\n`,
     );

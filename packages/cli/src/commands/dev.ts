@@ -12,52 +12,22 @@ import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
 import { DEV_HTTP_PORT } from '../dev/dev-http.ts';
 import { setExitCode } from '../exit.ts';
-import { databases } from '../flags/database-list.ts';
-import { wholeIn } from '../flags/flag-values.ts';
-import { teach } from '../teach.ts';
+import { parseDatabasesArgument } from '../flags/database-list.ts';
+import { integerParser } from '../flags/flag-values.ts';
+import { addExamples } from '../command-help.ts';
 
 const MAX_NODES = 16;
 /** The subdirectory in which `npm start` of earlier releases kept the data of its standalone node. */
-const LONE_DIRECTORY = 'node-1';
+const STANDALONE_DIRECTORY = 'node-1';
 
 /** `main` is the path of the CLI's entry script, which is used to spawn the nodes. */
 export function devCommand(main: string): Command {
   const command = new Command('dev').summary('run a ring of nodes on this machine');
-  command
-    .description(
-      'Run a ring of nodes on this machine. They accept clients on consecutive ports, starting at --port. Prints "torc cluster ready" when all nodes are connected.',
-    )
-    .option('--nodes <count>', 'number of nodes', wholeIn(1, MAX_NODES), 3)
-    .option(
-      '--shards <count>',
-      'nodes per simulated host; two replicas of a key never share a host',
-      wholeIn(1, MAX_NODES),
-      1,
-    )
-    .option(
-      '--port <port>',
-      'client port of the first node; peer ports are 10000 higher',
-      wholeIn(1, 65_535 - PEER_PORT_OFFSET - MAX_NODES),
-      DEFAULT_PORT,
-    )
-    .addOption(
-      new Option(
-        '--http-port <port>',
-        `HTTP port of the first node, or 0 for free ports (default: ${DEV_HTTP_PORT}, or free ports if that is taken or --port is changed)`,
-      )
-        .argParser(wholeIn(0, 65_535 - MAX_NODES))
-        .env('TORC_HTTP_PORT'),
-    )
-    .option('--no-http', 'serve neither HTTP nor the live page, unless --http-port is set')
-    .option('--sharded <list>', 'databases of a new ring that are sharded from the start, such as 0', databases)
-    .option('--unsharded <list>', 'databases of a new ring that stay unsharded; all others are sharded', databases)
-    .option('--data <directory>', 'parent directory for the data directories of the nodes', './data/dev')
-    .addOption(
-      new Option('--log-level <level>', 'minimum level that the nodes log to standard error')
-        .choices(['debug', 'info', 'warn', 'error', 'silent'])
-        .default('warn'),
-    );
-  teach(command, {
+  command.description(
+    'Run a ring of nodes on this machine. They accept clients on consecutive ports, starting at --port. Prints "torc cluster ready" when all nodes are connected.',
+  );
+  addOptions(command);
+  addExamples(command, {
     examples: [
       ['torc dev', 'run three nodes on ports 7379 to 7381'],
       ['torc dev --nodes 5 --port 9000 --data /tmp/ring', ''],
@@ -78,17 +48,59 @@ export function devCommand(main: string): Command {
   });
 }
 
+function addOptions(command: Command): void {
+  command
+    .option('--nodes <count>', 'number of nodes', integerParser(1, MAX_NODES), 3)
+    .option(
+      '--shards <count>',
+      'nodes per simulated host; two replicas of a key never share a host',
+      integerParser(1, MAX_NODES),
+      1,
+    )
+    .option(
+      '--port <port>',
+      'client port of the first node; peer ports are 10000 higher',
+      integerParser(1, 65_535 - PEER_PORT_OFFSET - MAX_NODES),
+      DEFAULT_PORT,
+    )
+    .addOption(
+      new Option(
+        '--http-port <port>',
+        `HTTP port of the first node, or 0 for free ports (default: ${DEV_HTTP_PORT}, or free ports if that is taken or --port is changed)`,
+      )
+        .argParser(integerParser(0, 65_535 - MAX_NODES))
+        .env('TORC_HTTP_PORT'),
+    )
+    .option('--no-http', 'serve neither HTTP nor the live page, unless --http-port is set')
+    .option(
+      '--sharded <list>',
+      'databases of a new ring that are sharded from the start, such as 0',
+      parseDatabasesArgument,
+    )
+    .option(
+      '--unsharded <list>',
+      'databases of a new ring that stay unsharded; all others are sharded',
+      parseDatabasesArgument,
+    )
+    .option('--data <directory>', 'parent directory for the data directories of the nodes', './data/dev')
+    .addOption(
+      new Option('--log-level <level>', 'minimum level that the nodes log to standard error')
+        .choices(['debug', 'info', 'warn', 'error', 'silent'])
+        .default('warn'),
+    );
+}
+
 /**
  * Returns an error message if the directory holds the data of a standalone node. `torc dev` cannot use that data, and
  * starting an empty ring there would make the data appear lost.
  */
 function directoryProblem(data: string): string | undefined {
-  const lone = join(data, LONE_DIRECTORY);
-  const names = namesIn(lone);
+  const standaloneDirectory = join(data, STANDALONE_DIRECTORY);
+  const names = namesIn(standaloneDirectory);
   if (manifestNumbers(names).length === 0 && logNumbers(names).length === 0) return undefined;
   return (
-    `${lone} holds the data of a standalone node from an earlier npm start, which torc dev cannot use. ` +
-    `To serve that data, run "torc start --data ${lone}". To start an empty ring, move the directory away or choose another --data`
+    `${standaloneDirectory} holds the data of a standalone node from an earlier npm start, which torc dev cannot use. ` +
+    `To serve that data, run "torc start --data ${standaloneDirectory}". To start an empty ring, move the directory away or choose another --data`
   );
 }
 

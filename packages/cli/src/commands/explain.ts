@@ -3,13 +3,13 @@ import process from 'node:process';
 import { replyText } from '@torc/server/net/ask-server';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
-import { jsonBytes } from '@torc/server/shown-bytes';
-import { ask } from '../ask-node.ts';
-import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
+import { toJsonBytes } from '@torc/server/bytes-text';
+import { askNode } from '../ask-node.ts';
+import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
 import { explainText } from '../keys/explain-text.ts';
-import { FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 export function explainCommand(): Command {
   const command = new Command('explain')
@@ -17,7 +17,7 @@ export function explainCommand(): Command {
     .description('Trace a read of a key: the version on each replica, the tables searched, and the time taken.')
     .argument('<key>');
   addKeyOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc explain greeting', ''],
       ['torc explain greeting --json | jq -r .lines[]', ''],
@@ -27,15 +27,15 @@ export function explainCommand(): Command {
 }
 
 async function explain(name: string, flags: KeyFlags): Promise<number> {
-  const key = keyOf(name, flags);
+  const key = parseKeyArgument(name, flags);
   const { level, json } = flags;
-  const reply = await ask(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
+  const reply = await askNode(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
   if (reply instanceof ErrorReply) {
     process.stderr.write(`torc: ${reply.text}\n`);
-    return FAILED;
+    return EXIT_FAILED;
   }
   const lines = Array.isArray(reply) ? reply.map(replyText) : [];
-  if (json) printJson({ key: jsonBytes(key), lines });
+  if (json) printJson({ key: toJsonBytes(key), lines });
   else process.stdout.write(explainText(lines));
   return 0;
 }

@@ -3,18 +3,18 @@ import process from 'node:process';
 import { parseDatabaseList } from '@torc/server/join/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { type JsonBytes, jsonBytes, quoted } from '@torc/server/shown-bytes';
-import { ask } from '../ask-node.ts';
+import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { askNode } from '../ask-node.ts';
 import { ExportFile } from '../export/export-file.ts';
 import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
 import { ExportSource } from '../export/export-source.ts';
-import { Exporter, type Loss, type LossKind } from '../export/exporter.ts';
-import { databases } from '../flags/database-list.ts';
+import { Exporter, type ExportLoss, type ExportLossKind } from '../export/exporter.ts';
+import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
-import { connectTo, FAILED, reportErrors } from '../keys/with-store.ts';
+import { connectTo, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, sizeText } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 import { showProgress } from '../work-progress.ts';
 
 const FORMATS = { rdb: rdbFormat, jsonl: jsonLinesFormat } as const;
@@ -29,9 +29,9 @@ interface Report {
   keys: number;
   libraries: number;
   bytes: number;
-  readonly lossCounts: Partial<Record<LossKind, number>>;
+  readonly lossCounts: Partial<Record<ExportLossKind, number>>;
   /** The first `MAX_REPORTED_LOSSES`. Standard error has all of them. */
-  readonly losses: { kind: LossKind; db: number | null; key: JsonBytes | null; detail: string }[];
+  readonly losses: { kind: ExportLossKind; db: number | null; key: JsonBytes | null; detail: string }[];
   /** The first keys that are in the file, but that not every server can read. */
   readonly warnings: { db: number; key: JsonBytes; detail: string }[];
 }
@@ -51,11 +51,11 @@ export function exportCommand(): Command {
         Object.keys(FORMATS),
       ),
     )
-    .option('--databases <list>', 'the databases to export, such as 0,3-5', databases, '0-15')
+    .option('--databases <list>', 'the databases to export, such as 0,3-5', parseDatabasesArgument, '0-15')
     .option('--overwrite', 'replace the file if it exists', false)
     .option('--json', 'print the summary as JSON', false);
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc export for-redis.rdb', 'start redis-server on it with --dbfilename'],
       ['torc export keys.jsonl --databases 0', ''],
@@ -75,11 +75,11 @@ async function run(path: string, flags: ExportFlags): Promise<number> {
     const report = await write(file, format, flags);
     if (flags.json) printJson({ file: path, ...report });
     else process.stdout.write(summaryText(path, report));
-    return report.losses.length === 0 ? 0 : FAILED;
+    return report.losses.length === 0 ? 0 : EXIT_FAILED;
   } catch (error) {
     if (!(error instanceof Error && 'syscall' in error)) throw error;
     process.stderr.write(`torc: cannot write ${path}: ${error.message}\n`);
-    return FAILED;
+    return EXIT_FAILED;
   } finally {
     await file.close();
   }
@@ -98,8 +98,8 @@ async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags)
   const exporter = new Exporter(file, format, {
     onLoss: (loss) => progress.note(addLoss(report, loss)),
     onWarning({ db, name }, detail) {
-      if (report.warnings.length < MAX_REPORTED_LOSSES) report.warnings.push({ db, key: jsonBytes(name), detail });
-      progress.note(`warning: key ${quoted(name)} in database ${db}: ${detail}`);
+      if (report.warnings.length < MAX_REPORTED_LOSSES) report.warnings.push({ db, key: toJsonBytes(name), detail });
+      progress.note(`warning: key ${quoteBytes(name)} in database ${db}: ${detail}`);
     },
   });
   const progress = showProgress('exporting', () => {
@@ -131,7 +131,7 @@ async function withSource(flags: NodeFlags, db: number, work: (source: ExportSou
 /** Returns 0 if the node gives no estimate, for example because the user may not ask for it. */
 async function estimateKeys(flags: NodeFlags, dbs: readonly number[]): Promise<number> {
   try {
-    const reply = await ask(flags, ['TORC.DB', 'LIST']);
+    const reply = await askNode(flags, ['TORC.DB', 'LIST']);
     if (!(reply instanceof Uint8Array)) return 0;
     const all = JSON.parse(Buffer.from(reply).toString()) as { db: number; keys: number | null }[];
     return all.reduce((sum, { db, keys }) => sum + (dbs.includes(db) ? (keys ?? 0) : 0), 0);
@@ -142,15 +142,15 @@ async function estimateKeys(flags: NodeFlags, dbs: readonly number[]): Promise<n
 }
 
 /** Returns the line for standard error. */
-function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: Loss): string {
+function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: ExportLoss): string {
   lossCounts[kind] = (lossCounts[kind] ?? 0) + 1;
   if (losses.length < MAX_REPORTED_LOSSES) {
-    losses.push({ kind, db: key?.db ?? null, key: key === undefined ? null : jsonBytes(key.name), detail });
+    losses.push({ kind, db: key?.db ?? null, key: key === undefined ? null : toJsonBytes(key.name), detail });
   }
-  return key === undefined ? detail : `key ${quoted(key.name)} in database ${key.db}: ${detail}`;
+  return key === undefined ? detail : `key ${quoteBytes(key.name)} in database ${key.db}: ${detail}`;
 }
 
-const LOSS_TEXTS: Readonly<Record<LossKind, (keys: string, count: number) => string>> = {
+const LOSS_TEXTS: Readonly<Record<ExportLossKind, (keys: string, count: number) => string>> = {
   'field-expiries': (keys) => `the field expiries of ${keys}`,
   siblings: (keys) => `the older siblings of ${keys}`,
   libraries: () => 'the function libraries',
@@ -162,7 +162,7 @@ const LOSS_TEXTS: Readonly<Record<LossKind, (keys: string, count: number) => str
 function summaryText(path: string, { keys, libraries, bytes, lossCounts }: Report): string {
   const code = libraries === 0 ? '' : ` and ${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`;
   const lost = Object.entries(lossCounts).map(([kind, count]) =>
-    LOSS_TEXTS[kind as LossKind](countText(count, 'key'), count),
+    LOSS_TEXTS[kind as ExportLossKind](countText(count, 'key'), count),
   );
   const rest = lost.length === 0 ? '' : `Left out: ${lost.join('; ')}.\n`;
   return `Exported ${countText(keys, 'key')}${code} to ${path} (${sizeText(bytes)}).\n${rest}`;

@@ -2,18 +2,18 @@
 import process from 'node:process';
 import type { DamageError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
-import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
-import { damagedMemberFiles, memberFileCure } from '@torc/server/join/member-files';
+import { describeHolder, type LockHolder } from '@torc/server/directory/lock-holder';
+import { damagedMemberFiles, memberFileRemedy } from '@torc/server/join/member-files';
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
-import { collectionFindings, NO_COLLECTIONS } from '../inspect-text/collection-findings.ts';
-import { DAMAGED, NOT_LOOKED_AT, offline, SOUND } from '../offline.ts';
+import { collectionFindings, NO_COLLECTION_FINDINGS } from '../inspect-text/collection-findings.ts';
+import { EXIT_DAMAGED, EXIT_NOT_EXAMINED, offlineAction, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { countText, sizeText } from '../table.ts';
-import { teach } from '../teach.ts';
-import { paint, shareText, statusLine, type Colour } from '../terminal.ts';
+import { addExamples } from '../command-help.ts';
+import { colourText, byteProgressText, statusLine, type Colour } from '../terminal.ts';
 
 interface FsckFlags {
   readonly json: boolean;
@@ -39,7 +39,7 @@ export function fsckCommand(): Command {
       'check even if a node is using the directory; writes in progress may be mistaken for damage',
       false,
     );
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc fsck ./data/node-1', 'stop the node first'],
       ['torc fsck ./data/node-1 --json | jq .errors', ''],
@@ -48,18 +48,22 @@ export function fsckCommand(): Command {
       'Each finding includes an explanation and a suggested action. The check also works on a read-only directory.',
     ],
   });
-  return command.action(offline(fsck));
+  return command.action(offlineAction(fsck));
 }
 
-function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Holder | undefined): number {
+function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: LockHolder | undefined): number {
   if (user !== undefined && !flags.force) {
-    process.stderr.write(`torc: ${directory} is in use by ${nameOf(user)}: stop the node first, or use --force\n`);
-    return NOT_LOOKED_AT;
+    process.stderr.write(
+      `torc: ${directory} is in use by ${describeHolder(user)}: stop the node first, or use --force\n`,
+    );
+    return EXIT_NOT_EXAMINED;
   }
   const line = statusLine(flags.progress);
-  const data = fsckDirectory(disk, new NativeCompressor(), (done, total) => line.show(() => shareText(done, total)));
+  const data = fsckDirectory(disk, new NativeCompressor(), (done, total) =>
+    line.show(() => byteProgressText(done, total)),
+  );
   // Damaged files would only be reported a second time, as missing pages.
-  const { findings, ...counts } = data.errors.length === 0 ? collectionFindings(disk) : NO_COLLECTIONS;
+  const { findings, ...counts } = data.errors.length === 0 ? collectionFindings(disk) : NO_COLLECTION_FINDINGS;
   const found = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
   const report: Report = {
     errors: [...data.errors, ...found('error'), ...damagedMemberFiles(disk).map(memberFinding)],
@@ -70,7 +74,7 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Hol
   line.end();
   if (flags.json) printJson({ directory, inUseBy: user?.pid ?? null, ...report });
   else process.stdout.write(fsckText(directory, report));
-  return report.errors.length === 0 ? SOUND : DAMAGED;
+  return report.errors.length === 0 ? EXIT_NO_DAMAGE : EXIT_DAMAGED;
 }
 
 function memberFinding({ path, offset, message }: DamageError): Finding {
@@ -80,7 +84,7 @@ function memberFinding({ path, offset, message }: DamageError): Finding {
     offset,
     detail: message.replace(/^.*? at byte \d+: /, ''),
     means: 'The file holds ring membership state, and the node will not start while it is damaged',
-    next: `${memberFileCure(path)}.`,
+    next: `${memberFileRemedy(path)}.`,
   };
 }
 
@@ -100,7 +104,7 @@ function fsckText(directory: string, { errors, warnings, notes, checked }: Repor
   const verdict = `${countText(errors.length, 'error')}, ${countText(warnings.length, 'warning')}, ${countText(notes.length, 'note')}`;
   const found = all.map((finding) => `${findingText(finding)}\n`).join('');
   const isSound = errors.length === 0;
-  return `${directory}: ${counts.join(', ')}\n\n${found}${paint(isSound ? 'green' : 'red', verdict)}\n`;
+  return `${directory}: ${counts.join(', ')}\n\n${found}${colourText(isSound ? 'green' : 'red', verdict)}\n`;
 }
 
 const COLOURS: Readonly<Record<Finding['severity'], Colour>> = { error: 'red', warning: 'yellow', note: 'bold' };
@@ -108,7 +112,7 @@ const INDENT = '         ';
 
 function findingText({ severity, path, offset, detail, means, next }: Finding): string {
   const where = `${path === '' ? 'the directory' : path}${offset === undefined ? '' : ` at byte ${offset}`}`;
-  const head = `${paint(COLOURS[severity], severity.padEnd(INDENT.length - 1))} ${where}`;
+  const head = `${colourText(COLOURS[severity], severity.padEnd(INDENT.length - 1))} ${where}`;
   return [head, `${INDENT}${detail}.`, `${INDENT}${means}.`, `${INDENT}Next: ${next}`]
     .map((line) => `${line}\n`)
     .join('');

@@ -1,22 +1,22 @@
 /** `torc get`: prints the value of a key, the elements of a collection, or all versions of a key. */
 import process from 'node:process';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import { TorcError, UnknownOutcome } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { jsonBytes, quoted } from '@torc/server/shown-bytes';
-import { ask, type Asked } from '../ask-node.ts';
-import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
-import { wholeIn } from '../flags/flag-values.ts';
-import { COLLECTION_READERS, type Send } from '../keys/collection-reader.ts';
+import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { askNode, type NodeEndpoint } from '../ask-node.ts';
+import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { integerParser } from '../flags/flag-values.ts';
+import { COLLECTION_READERS, type SendCommand } from '../keys/collection-reader.ts';
 import { printCollection } from '../keys/print-collection.ts';
-import { shownReading } from '../keys/shown-reading.ts';
+import { formatReadResult } from '../keys/read-result-text.ts';
 import { withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable, type TableRow } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 interface GetFlags extends KeyFlags {
   readonly siblings: boolean;
@@ -34,10 +34,10 @@ export function getCommand(): Command {
     .addOption(
       new Option('--limit <number>', 'print at most this many elements of a collection')
         .default(Number.MAX_SAFE_INTEGER, 'all')
-        .argParser(wholeIn(1, 1e12)),
+        .argParser(integerParser(1, 1e12)),
     );
   addKeyOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc get greeting', ''],
       ['torc get greeting > file', 'save the exact bytes'],
@@ -55,7 +55,7 @@ export function getCommand(): Command {
 async function get(name: string, flags: GetFlags): Promise<void> {
   const { level, json, siblings } = flags;
   await withStore(flags, async (store) => {
-    const key = keyOf(name, flags);
+    const key = parseKeyArgument(name, flags);
     const [reading, versions] = await Promise.all([
       store.read(key, level === undefined ? {} : { level }).catch(unlessWrongType),
       siblings ? versionsOf(flags, key, level) : versionsIfKnown(flags, key),
@@ -66,7 +66,7 @@ async function get(name: string, flags: GetFlags): Promise<void> {
       const { values, context } = reading;
       const shown = typeof versions === 'string' ? null : versions.map(versionJson);
       const ofRing = versions === 'alone' ? {} : { context: context.toString(), versions: shown };
-      printJson({ key: jsonBytes(key), values: values.map(jsonBytes), ...ofRing });
+      printJson({ key: toJsonBytes(key), values: values.map(toJsonBytes), ...ofRing });
       return values.length === 0 ? 1 : 0;
     }
     if (siblings && typeof versions !== 'string') {
@@ -74,7 +74,7 @@ async function get(name: string, flags: GetFlags): Promise<void> {
       return reading.values.length === 0 ? 1 : 0;
     }
     const live = typeof versions === 'string' ? 1 : liveOf(versions, Date.now()).length;
-    const printed = shownReading(key, reading, live, process.stdout.isTTY);
+    const printed = formatReadResult(key, reading, live, process.stdout.isTTY);
     process.stdout.write(printed.out);
     process.stderr.write(printed.err);
     return printed.code;
@@ -92,17 +92,17 @@ async function getCollection(
   versions: readonly Version[] | undefined,
 ): Promise<number> {
   const { level, json, limit, siblings } = flags;
-  const send: Send = (words) => store.command(words, level === undefined ? {} : { level }).catch(failRead);
+  const send: SendCommand = (words) => store.command(words, level === undefined ? {} : { level }).catch(failRead);
   const type = String(await send(['TYPE', key]));
   const reader = COLLECTION_READERS[type];
-  if (reader === undefined) throw new TorcError('invalid', `the type of ${quoted(key)} is now ${type}: try again`);
+  if (reader === undefined) throw new TorcError('invalid', `the type of ${quoteBytes(key)} is now ${type}: try again`);
   if (siblings && !json && versions !== undefined) {
     const rows = versions.map((version, at) => ({ ...versionRow(version), ...(at === 0 && { VALUE: `a ${type}` }) }));
     process.stdout.write(renderTable(rows));
     return 0;
   }
   const jsonFields = json
-    ? { key: jsonBytes(key), values: [], versions: versions?.map(versionJson) ?? null }
+    ? { key: toJsonBytes(key), values: [], versions: versions?.map(versionJson) ?? null }
     : undefined;
   await printCollection(send, { key, type, reader, limit, jsonFields });
   return 0;
@@ -125,11 +125,11 @@ async function versionsIfKnown(flags: GetFlags, key: Uint8Array): Promise<readon
 
 function versionRow({ dot, value, expiresAtMs }: Version): TableRow {
   const expires = expiresAtMs === 0 ? 'never' : new Date(expiresAtMs).toISOString();
-  return { 'WRITTEN BY': dot, EXPIRES: expires, VALUE: value === undefined ? 'deleted' : quoted(value) };
+  return { 'WRITTEN BY': dot, EXPIRES: expires, VALUE: value === undefined ? 'deleted' : quoteBytes(value) };
 }
 
 function versionJson({ dot, value, expiresAtMs }: Version): object {
-  return { dot, value: value === undefined ? null : jsonBytes(value), expiresAtMs };
+  return { dot, value: value === undefined ? null : toJsonBytes(value), expiresAtMs };
 }
 
 interface Version {
@@ -146,11 +146,15 @@ interface Version {
  * standalone node of an older release, which does not support `TORC.SIBLINGS`.
  */
 async function versionsOf(
-  asked: Asked,
+  endpoint: NodeEndpoint,
   key: Uint8Array,
   level: Level | undefined,
 ): Promise<readonly Version[] | 'alone'> {
-  const reply = await ask(asked, ['TORC.SIBLINGS', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
+  const reply = await askNode(endpoint, [
+    'TORC.SIBLINGS',
+    key,
+    ...(level === undefined ? [] : ['LEVEL', String(level)]),
+  ]);
   if (reply instanceof ErrorReply) {
     if (reply.text.includes('this node is alone')) return 'alone';
     throw new AskError(`TORC.SIBLINGS: ${reply.text}`);

@@ -6,9 +6,9 @@ import { askStatus } from '../ask-node.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom } from '../ring-text/cluster-view.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { hintListOf, hintsText } from '../ring-text/hints-text.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 export function hintsCommand(): Command {
   const command = new Command('hints')
@@ -18,7 +18,7 @@ export function hintsCommand(): Command {
     );
   addNodeOptions(command);
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc hints', 'query the ring on port 7379'],
       ['torc hints --json | jq .hints', ''],
@@ -28,7 +28,7 @@ export function hintsCommand(): Command {
 }
 
 async function hints({ host, port, credentials, json }: NodeFlags): Promise<number> {
-  const view = await viewFrom(await askStatus({ host, port, credentials }), credentials);
+  const view = await fetchClusterView(await askStatus({ host, port, credentials }), credentials);
   if (view === undefined)
     throw new AskError(
       `${host}:${port} is a standalone node, so it has no hints (writes held for the leader of a partition)`,

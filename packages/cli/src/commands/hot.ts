@@ -3,16 +3,16 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import type { HeatReport } from '@torc/server/admin/heat/heat-report';
-import { type ClusterView, withLeaders } from '@torc/server/health/cluster-view';
-import { ask, type Asked, askStatus } from '../ask-node.ts';
-import { wholeIn } from '../flags/flag-values.ts';
+import type { HotSpotReport } from '@torc/server/admin/heat/hot-spot-report';
+import { type ClusterView, mergeReportedLeaders } from '@torc/server/health/cluster-view';
+import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { integerParser } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
-import { heatText, type PlacedClass, ringHeatOf } from '../heat/ring-heat.ts';
+import { accessStatsText, type PartitionLeaders, aggregateAccessStats } from '../hot-keys/access-stats.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom } from '../ring-text/cluster-view.ts';
-import { teach } from '../teach.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
+import { addExamples } from '../command-help.ts';
 
 const MAX_ROWS = 256;
 
@@ -26,10 +26,10 @@ export function hotCommand(): Command {
     .description(
       'List the nodes, partitions and keys that received the most commands in the last five to ten seconds. The rates are estimates based on continuous sampling.',
     )
-    .option('--count <number>', 'number of partitions and keys to list', wholeIn(1, MAX_ROWS), 10);
+    .option('--count <number>', 'number of partitions and keys to list', integerParser(1, MAX_ROWS), 10);
   addNodeOptions(command);
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc hot', 'query the node or ring on port 7379'],
       ['torc hot --count 3 --json | jq .keys', ''],
@@ -42,9 +42,9 @@ export function hotCommand(): Command {
 }
 
 async function hot({ host, port, credentials, count, json }: HotFlags): Promise<number> {
-  const view = await viewFrom(await askStatus({ host, port, credentials }), credentials);
+  const view = await fetchClusterView(await askStatus({ host, port, credentials }), credentials);
   const own = await askHeat({ host, port, credentials });
-  const members = view?.ring.members.map(async ({ node }): Promise<[string, HeatReport | string]> => {
+  const members = view?.ring.members.map(async ({ node }): Promise<[string, HotSpotReport | string]> => {
     const place = view.places[node];
     if (node === view.ring.node) return [node, own];
     if (place === undefined) return [node, 'the address of that member is not known'];
@@ -56,23 +56,23 @@ async function hot({ host, port, credentials, count, json }: HotFlags): Promise<
     }
   });
   const reports = new Map(members === undefined ? [[addressOf(host, port), own]] : await Promise.all(members));
-  const heat = ringHeatOf(reports, view === undefined ? [] : classesOf(view), count);
+  const heat = aggregateAccessStats(reports, view === undefined ? [] : classesOf(view), count);
   if (json) printJson(heat);
-  else process.stdout.write(heatText(heat));
+  else process.stdout.write(accessStatsText(heat));
   return Object.keys(heat.unknown).length === 0 ? 0 : 1;
 }
 
-async function askHeat(asked: Asked): Promise<HeatReport> {
-  const answer = replyText(await ask(asked, ['TORC.HOT']));
-  if (!answer.startsWith('-')) return JSON.parse(answer) as HeatReport;
+async function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
+  const answer = replyText(await askNode(endpoint, ['TORC.HOT']));
+  if (!answer.startsWith('-')) return JSON.parse(answer) as HotSpotReport;
   const why = answer.startsWith('-ERR unknown command')
     ? 'runs an older release that does not support torc hot'
     : `refused: ${answer.slice(1)}`;
-  throw new AskError(`${addressOf(asked.host, asked.port)} ${why}`);
+  throw new AskError(`${addressOf(endpoint.host, endpoint.port)} ${why}`);
 }
 
-function classesOf(view: ClusterView): PlacedClass[] {
-  const { classes, members } = withLeaders(view);
+function classesOf(view: ClusterView): PartitionLeaders[] {
+  const { classes, members } = mergeReportedLeaders(view);
   const names = new Map(members.map(({ actor, node }) => [actor, node]));
   return classes.map(({ name, leaders = [] }) => ({ name, leaders: leaders.map((actor) => names.get(actor)) }));
 }

@@ -2,24 +2,24 @@
 import process from 'node:process';
 import { CodecError } from '@torc/base/errors';
 import { AskError } from '@torc/server/net/ask-server';
-import { DEFAULT_VALUE_BYTES } from '@torc/server/serve-defaults';
+import { DEFAULT_MAX_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { askStatus } from '../ask-node.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
-import { DatabaseMap, parseMoves, parseSourceDatabases } from '../import/database-map.ts';
-import { ImportError, safeText } from '../import/import-error.ts';
+import { DatabaseMap, parseDatabaseMap, parseSourceDatabases } from '../import/database-map.ts';
+import { ImportError, stripControlCharacters } from '../import/import-error.ts';
 import { ImportRun } from '../import/import-run.ts';
 import { summaryText, verificationText } from '../import/import-text.ts';
 import { FileSource } from '../import/source/file-source.ts';
-import type { Server } from '../import/source/server-connection.ts';
+import type { SourceServer } from '../import/source/server-connection.ts';
 import { ServerSource } from '../import/source/server-source.ts';
-import { addSourceOptions, serverOf, type SourceFlags } from '../import/source/source-flags.ts';
-import type { Source } from '../import/source/source.ts';
-import type { Summary } from '../import/tally.ts';
-import { Target } from '../import/target/target.ts';
-import { FAILED, reportErrors } from '../keys/with-store.ts';
+import { addSourceOptions, parseSourceServer, type SourceFlags } from '../import/source/source-flags.ts';
+import type { ImportSource } from '../import/source/source.ts';
+import type { ImportSummary } from '../import/tally.ts';
+import { ImportTarget } from '../import/target/target.ts';
+import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 interface ImportFlags extends NodeFlags, SourceFlags {
   readonly follow: boolean;
@@ -47,7 +47,7 @@ export function importCommand(): Command {
     .option('--dry-run', 'write nothing; report the keys, and what would not fit', false)
     .option('--verify', 'then read the source again, and compare; with --dry-run, only compare', false)
     .option('--replace', 'accept databases that have keys, and overwrite keys and libraries of the same name', false)
-    .option('--map <from:to,...>', 'import databases under other numbers, such as 0:1', parseMoves)
+    .option('--map <from:to,...>', 'import databases under other numbers, such as 0:1', parseDatabaseMap)
     .option(
       '--only <db,...>',
       "import only these databases of the source; defaults to the URL's, or all",
@@ -56,7 +56,7 @@ export function importCommand(): Command {
     .option('--json', 'print the output as JSON', false);
   addSourceOptions(command);
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc import dump.rdb --dry-run', 'see what the file has, and what would not fit'],
       ['torc import dump.rdb --map 0:1 --verify', 'load database 0 into database 1, and compare'],
@@ -71,27 +71,27 @@ async function runImport(text: string, flags: ImportFlags): Promise<number> {
   if ((flags.db ?? 0) !== 0) {
     throw new InvalidArgumentError(`the target's URL names a database: leave it out, and use --map 0:${flags.db}`);
   }
-  const server = serverOf(text, flags);
+  const server = parseSourceServer(text, flags);
   const source = server === undefined ? fileOf(text, flags) : await sourceAt(server, flags);
   const maxValueBytes = await valueLimitOf(flags);
   const map = new DatabaseMap(
     flags.map ?? new Map(),
     flags.only ?? (server?.db === undefined ? undefined : [server.db]),
   );
-  const run = new ImportRun({ map, maxValueBytes: maxValueBytes ?? DEFAULT_VALUE_BYTES, replace: flags.replace });
-  const target = maxValueBytes === undefined ? undefined : new Target(flags, (line) => run.note(line));
+  const run = new ImportRun({ map, maxValueBytes: maxValueBytes ?? DEFAULT_MAX_VALUE_BYTES, replace: flags.replace });
+  const target = maxValueBytes === undefined ? undefined : new ImportTarget(flags, (line) => run.note(line));
   try {
     return await runPasses(run, source, target, flags);
   } catch (error) {
     if (!(error instanceof ImportError || error instanceof CodecError)) throw error;
-    const message = safeText(error.message);
+    const message = stripControlCharacters(error.message);
     process.stderr.write(`torc: ${message}\n`);
     if (run.isPartial) {
-      const cure = flags.follow ? 'empty its databases with FLUSHDB first' : 'add --replace';
-      process.stderr.write(`torc: the keys imported so far remain in the target; to import again, ${cure}\n`);
+      const remedy = flags.follow ? 'empty its databases with FLUSHDB first' : 'add --replace';
+      process.stderr.write(`torc: the keys imported so far remain in the target; to import again, ${remedy}\n`);
     }
     if (flags.json) printJson({ error: message, dryRun: flags.dryRun, ...run.tally.summary() });
-    return FAILED;
+    return EXIT_FAILED;
   } finally {
     target?.close();
   }
@@ -99,11 +99,11 @@ async function runImport(text: string, flags: ImportFlags): Promise<number> {
 
 async function runPasses(
   run: ImportRun,
-  source: Source,
-  target: Target | undefined,
+  source: ImportSource,
+  target: ImportTarget | undefined,
   { dryRun, follow, verify, json }: ImportFlags,
 ): Promise<number> {
-  let summary: Summary | undefined;
+  let summary: ImportSummary | undefined;
   if (target !== undefined && !dryRun) {
     summary = await (follow && source instanceof ServerSource
       ? run.follow(source, target)
@@ -113,10 +113,10 @@ async function runPasses(
   const verification = verify && target !== undefined ? await run.verify(source, target) : undefined;
   if (json) printJson({ dryRun, ...summary, verification });
   else if (verification !== undefined) process.stdout.write(verificationText(verification));
-  return (summary?.problemCount ?? 0) + (verification?.problemCount ?? 0) === 0 ? 0 : FAILED;
+  return (summary?.problemCount ?? 0) + (verification?.problemCount ?? 0) === 0 ? 0 : EXIT_FAILED;
 }
 
-function fileOf(path: string, { follow, verify, dryRun }: ImportFlags): Source {
+function fileOf(path: string, { follow, verify, dryRun }: ImportFlags): ImportSource {
   const file = new FileSource(path);
   if (follow) throw new InvalidArgumentError('--follow needs a server as its source, such as redis://host:6379');
   if (verify && !dryRun && !file.isRereadable) {
@@ -125,7 +125,7 @@ function fileOf(path: string, { follow, verify, dryRun }: ImportFlags): Source {
   return file;
 }
 
-async function sourceAt(server: Server, { follow }: ImportFlags): Promise<Source> {
+async function sourceAt(server: SourceServer, { follow }: ImportFlags): Promise<ImportSource> {
   const source = await ServerSource.open(server).catch((error: unknown) => {
     throw error instanceof ImportError ? new AskError(error.message) : error;
   });
@@ -140,7 +140,7 @@ async function sourceAt(server: Server, { follow }: ImportFlags): Promise<Source
 /** Returns `undefined` if a dry run cannot reach the target. */
 async function valueLimitOf(flags: ImportFlags): Promise<number | undefined> {
   try {
-    return (await askStatus(flags)).maxValueBytes ?? DEFAULT_VALUE_BYTES;
+    return (await askStatus(flags)).maxValueBytes ?? DEFAULT_MAX_VALUE_BYTES;
   } catch (error) {
     if (!(error instanceof AskError) || !flags.dryRun || flags.verify) throw error;
     process.stderr.write(`note: ${error.message}, so the dry run assumes the default limits\n`);

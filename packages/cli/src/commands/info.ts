@@ -3,11 +3,11 @@ import process from 'node:process';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { ask } from '../ask-node.ts';
+import { askNode } from '../ask-node.ts';
 import { addDataOptions, type DataFlags } from '../flags/data-flags.ts';
-import { FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 type Sections = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
@@ -20,7 +20,7 @@ export function infoCommand(): Command {
       'section to print, such as torc, memory or stats; "all" includes the sections that are hidden by default',
     );
   addDataOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc info', ''],
       ['torc info torc', 'statistics specific to Torc'],
@@ -35,7 +35,7 @@ async function info(section: string | undefined, flags: DataFlags): Promise<numb
   if (text === '') {
     const known = Object.keys(sectionsOf(await infoText(flags, ['everything'])));
     process.stderr.write(`torc: unknown section ${String(section)}; the sections are ${known.join(', ')}\n`);
-    return FAILED;
+    return EXIT_FAILED;
   }
   if (flags.json) printJson(sectionsOf(text));
   else process.stdout.write(text.replaceAll('\r\n', '\n'));
@@ -43,7 +43,7 @@ async function info(section: string | undefined, flags: DataFlags): Promise<numb
 }
 
 async function infoText(flags: DataFlags, sections: readonly string[]): Promise<string> {
-  const reply = await ask(flags, ['INFO', ...sections]);
+  const reply = await askNode(flags, ['INFO', ...sections]);
   if (reply instanceof Uint8Array) return Buffer.from(reply).toString('utf8');
   throw new AskError(`INFO failed: ${reply instanceof ErrorReply ? reply.text : JSON.stringify(reply)}`);
 }

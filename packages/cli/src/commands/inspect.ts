@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { DiskError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
-import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
+import { describeHolder, type LockHolder } from '@torc/server/directory/lock-holder';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { logName, manifestName } from '@torc/storage/commit-log/names';
 import { inspectDirectory } from '@torc/storage/inspect/directory-report';
@@ -13,15 +13,15 @@ import { inspectManifest, type ManifestReport } from '@torc/storage/inspect/mani
 import { inspectTable, type TableReport } from '@torc/storage/inspect/table-report';
 import { tableName } from '@torc/storage/sstable/names';
 import { Command, Option } from 'commander';
-import { wholeIn } from '../flags/flag-values.ts';
+import { integerParser } from '../flags/flag-values.ts';
 import { directoryText } from '../inspect-text/directory-text.ts';
 import { logText } from '../inspect-text/log-text.ts';
 import { manifestText } from '../inspect-text/manifest-text.ts';
 import { tableText } from '../inspect-text/table-text.ts';
-import { DAMAGED, NOT_LOOKED_AT, offline, SOUND } from '../offline.ts';
+import { EXIT_DAMAGED, EXIT_NOT_EXAMINED, offlineAction, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 interface InspectFlags {
   readonly table?: number;
@@ -35,7 +35,7 @@ interface InspectFlags {
 const SAMPLE_BLOCKS = 256;
 const SAMPLE_PROBES = 10_000;
 const TABLE_PROBES = 100_000;
-const parseNumber = wholeIn(0, 0xffff_ffff);
+const parseNumber = integerParser(0, 0xffff_ffff);
 
 export function inspectCommand(): Command {
   const table = new Option('--table <number>', 'show one table, reading all of its blocks');
@@ -55,7 +55,7 @@ export function inspectCommand(): Command {
     .addOption(manifest)
     .option('--entries <count>', 'number of entries to show', parseNumber, 0)
     .option('--json', 'print the report as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc inspect ./data/node-1', 'show an overview, sampling each table'],
       ['torc inspect ./data/node-1 --log 1 --entries 20', ''],
@@ -63,19 +63,19 @@ export function inspectCommand(): Command {
     ],
     notes: ['For a complete check, use torc fsck.'],
   });
-  return command.action(offline(inspect));
+  return command.action(offlineAction(inspect));
 }
 
-function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, user: Holder | undefined): number {
+function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, user: LockHolder | undefined): number {
   if (user !== undefined) {
     process.stderr.write(
-      `torc: ${directory} is in use by ${nameOf(user)}: its writes may be reported as damage while they are in progress\n`,
+      `torc: ${directory} is in use by ${describeHolder(user)}: its writes may be reported as damage while they are in progress\n`,
     );
   }
   const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
   if (flags.entries > 0 && flags.table === undefined && flags.log === undefined) {
     process.stderr.write('torc: --entries needs --table or --log\n');
-    return NOT_LOOKED_AT;
+    return EXIT_NOT_EXAMINED;
   }
   if (flags.table !== undefined) {
     requireFile(disk, tableName(flags.table));
@@ -116,7 +116,7 @@ function showTable(ports: InspectPorts, flags: InspectFlags, number: number): nu
 function show<R>(flags: InspectFlags, report: R, text: (report: R) => string, isDamaged: boolean): number {
   if (flags.json) printJson(report);
   else process.stdout.write(text(report));
-  return isDamaged ? DAMAGED : SOUND;
+  return isDamaged ? EXIT_DAMAGED : EXIT_NO_DAMAGE;
 }
 
 function tableIsDamaged({ problem, damaged }: TableReport): boolean {

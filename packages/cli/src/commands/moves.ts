@@ -2,14 +2,20 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import type { ChangeStatus } from '@torc/server/status';
-import { askRing, ChangeList } from '../changes/ask-changes.ts';
-import { changesText, endText, isOpen, logText, stateText } from '../changes/change-text.ts';
-import { followChanges } from '../changes/follow-changes.ts';
-import { reportRefusal } from '../changes/run-change.ts';
+import { askOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
+import {
+  changesTable,
+  changeResultText,
+  isChangeInProgress,
+  changeLogText,
+  changeStateText,
+} from '../membership-changes/change-text.ts';
+import { waitForChanges } from '../membership-changes/wait-for-changes.ts';
+import { reportRefusal } from '../membership-changes/run-change.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 interface MovesFlags extends NodeFlags {
   readonly wait: boolean;
@@ -28,7 +34,7 @@ export function movesCommand(): Command {
     .option('--wait', 'wait until the listed changes have finished', false)
     .option('--json', 'print the output as JSON', false);
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc moves', ''],
       ['torc moves --wait', 'wait for all changes to finish'],
@@ -45,7 +51,7 @@ export function movesCommand(): Command {
 }
 
 async function show(id: string | undefined, flags: MovesFlags): Promise<number> {
-  const list = new ChangeList(flags);
+  const list = new ChangePoller(flags);
   const listed = (await list.read()).filter((change) => id === undefined || change.id === Number(id));
   if (id !== undefined && listed.length === 0) {
     return reportRefusal(
@@ -58,25 +64,25 @@ async function show(id: string | undefined, flags: MovesFlags): Promise<number> 
   }
   const changes = await awaited(list, listed, flags);
   if (flags.json) printJson({ changes });
-  else process.stdout.write(id === undefined ? changesText(changes) : changes.map(logText).join(''));
+  else process.stdout.write(id === undefined ? changesTable(changes) : changes.map(changeLogText).join(''));
   return 0;
 }
 
 async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
-  const steered = await askRing<ChangeStatus>(flags, 'TORC.CHANGE', action, id);
+  const steered = await askOrRefusal<ChangeStatus>(flags, 'TORC.CHANGE', action, id);
   if ('refused' in steered) return reportRefusal(steered, flags.json);
-  const [change = steered] = await awaited(new ChangeList(flags), [steered], flags);
+  const [change = steered] = await awaited(new ChangePoller(flags), [steered], flags);
   if (flags.json) printJson({ changes: [change] });
-  else process.stdout.write(`${isOpen(change) ? stateText(change) : endText(change)}\n`);
+  else process.stdout.write(`${isChangeInProgress(change) ? changeStateText(change) : changeResultText(change)}\n`);
   return 0;
 }
 
 async function awaited(
-  list: ChangeList,
+  list: ChangePoller,
   changes: readonly ChangeStatus[],
   { wait }: MovesFlags,
 ): Promise<readonly ChangeStatus[]> {
   if (!wait) return changes;
-  await list.meet();
-  return followChanges(list, changes);
+  await list.discoverMembers();
+  return waitForChanges(list, changes);
 }

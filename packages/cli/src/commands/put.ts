@@ -5,11 +5,11 @@ import { Context } from '@torc/client/api/context';
 import type { PutOptions } from '@torc/client/api/store';
 import { LARGEST_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError } from 'commander';
-import { jsonBytes } from '@torc/server/shown-bytes';
-import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
+import { toJsonBytes } from '@torc/server/bytes-text';
+import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
 import { withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 import { parseDuration, sizeText } from '../flags/flag-values.ts';
 
 interface PutFlags extends KeyFlags {
@@ -36,7 +36,7 @@ export function putCommand(): Command {
       parseContext,
     );
   addKeyOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc put greeting hello', ''],
       ['torc put code 42 --ttl 10m', 'expires after ten minutes'],
@@ -50,10 +50,10 @@ export function putCommand(): Command {
 
 async function put(name: string, given: string | undefined, flags: PutFlags): Promise<void> {
   await withStore(flags, async (store) => {
-    const key = keyOf(name, flags);
+    const key = parseKeyArgument(name, flags);
     const value = given === undefined || given === '-' ? await standardInput() : textValue(given);
     const { homes, dot } = await store.put(key, value, putOptions(flags));
-    if (flags.json) printJson({ key: jsonBytes(key), ...(dot === '' ? {} : { dot, homes }) });
+    if (flags.json) printJson({ key: toJsonBytes(key), ...(dot === '' ? {} : { dot, homes }) });
     else process.stdout.write(homes.length === 0 ? 'stored\n' : `stored on ${homes.join(', ')}\n`);
     return 0;
   });
@@ -83,8 +83,11 @@ async function standardInput(): Promise<Uint8Array> {
     chunks.push(chunk);
     size += chunk.length;
     if (size <= LARGEST_VALUE_BYTES) continue;
-    const most = sizeText(LARGEST_VALUE_BYTES);
-    throw new TorcError('invalid', `standard input exceeds the maximum value size of ${most}: nothing was written`);
+    const limitText = sizeText(LARGEST_VALUE_BYTES);
+    throw new TorcError(
+      'invalid',
+      `standard input exceeds the maximum value size of ${limitText}: nothing was written`,
+    );
   }
   return Buffer.concat(chunks);
 }

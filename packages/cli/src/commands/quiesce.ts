@@ -3,19 +3,19 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { QuiesceStatus } from '@torc/server/status';
-import { askRing } from '../changes/ask-changes.ts';
-import { timeText } from '../changes/change-text.ts';
-import { MEMBER_HELP, memberName } from '../changes/member-name.ts';
-import { reportRefusal } from '../changes/run-change.ts';
+import { askOrRefusal } from '../membership-changes/ask-changes.ts';
+import { utcTimeText } from '../membership-changes/change-text.ts';
+import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
+import { reportRefusal } from '../membership-changes/run-change.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
-const LOOK_MS = 200;
+const POLL_MS = 200;
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
@@ -31,7 +31,7 @@ export function quiesceCommand(): Command {
     .description(
       'Transfer leadership away from a member, and wait until it can be stopped safely. The member keeps its data, and its replicas are not moved to spare nodes while it is quiesced.',
     )
-    .argument('<node>', MEMBER_HELP, (text) => text.trim())
+    .argument('<node>', MEMBER_ARGUMENT_HELP, (text) => text.trim())
     .addOption(
       new Option(
         '--for <time>',
@@ -48,7 +48,7 @@ export function quiesceCommand(): Command {
     )
     .option('--json', 'print the output as JSON', false);
   addNodeOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc quiesce n2 --for 15m', 'wait until n2 can be stopped safely'],
       ['torc quiesce n2 --end', 'let n2 lead partitions again after its reboot'],
@@ -68,16 +68,16 @@ function time(text: string): number {
 }
 
 async function quiesce(typed: string, flags: QuiesceFlags): Promise<number> {
-  const node = await memberName(flags, typed);
+  const node = await resolveMemberName(flags, typed);
   const untilMs = performance.now() + flags.timeout;
   const line = progressLine();
-  let status = await askRing<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));
+  let status = await askOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));
   try {
     while (!flags.end && !('refused' in status) && !canStop(status) && performance.now() < untilMs) {
       const text = waitText(status);
       line.show(() => text);
-      await sleep(LOOK_MS);
-      status = await askRing<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
+      await sleep(POLL_MS);
+      status = await askOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
     }
   } finally {
     line.end();
@@ -101,6 +101,6 @@ function endText(status: QuiesceStatus): string {
   if (untilMs === null)
     return `${node} is no longer quiesced, so it may lead partitions again. Before stopping it, repeat this command with a longer --for duration.`;
   if (canStop(status))
-    return `${node} leads no partitions and can be stopped. It is quiesced until ${timeText(untilMs)} UTC.`;
+    return `${node} leads no partitions and can be stopped. It is quiesced until ${utcTimeText(untilMs)} UTC.`;
   return `Do not stop it: ${waitText(status)}.\nSee torc status for members that are down, behind or quiesced. To cancel: torc quiesce ${node} --end`;
 }

@@ -7,11 +7,16 @@ import { UNSHARDED_CLASS } from '@torc/server/status';
 import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import { acceptLoss, findStuck, type AskNode, type StuckPartition } from '@torc/server/join/recover';
-import { ask, askStatus } from '../ask-node.ts';
+import {
+  recoverWithDataLoss,
+  findStuckPartitions,
+  type SendCommand,
+  type StuckPartition,
+} from '@torc/server/join/recover';
+import { askNode, askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 
 interface RecoverFlags extends NodeFlags {
@@ -32,7 +37,7 @@ export function recoverCommand(): Command {
   addNodeOptions(command);
   command.option('--accept-loss', 'recover from the surviving replicas; this cannot be undone', false);
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc recover', 'list the partitions that need recovery'],
       ['torc recover --json | jq .partitions', ''],
@@ -50,14 +55,15 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
       'use torc fsck to check its data directory',
     );
   const width = SLOT_COUNT / status.ring.partitions;
-  const askNode: AskNode = async (at, words, waitMs) => replyText(await ask({ ...at, credentials }, words, waitMs));
-  const found = await findStuck(status, askNode);
+  const askMember: SendCommand = async (at, words, waitMs) =>
+    replyText(await askNode({ ...at, credentials }, words, waitMs));
+  const found = await findStuckPartitions(status, askMember);
   const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
     const [first, count] = placementClass === UNSHARDED_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };
   });
   if (!json) process.stdout.write(lossText(partitions));
-  const stuck = (isAccepted ? await acceptLoss(status, found, askNode) : found).length;
+  const stuck = (isAccepted ? await recoverWithDataLoss(status, found, askMember) : found).length;
   if (json) printJson({ partitions, recovered: found.length - stuck, stuck });
   else if (found.length > 0) process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
   return stuck === 0 ? 0 : 1;

@@ -2,13 +2,13 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { withLeaders } from '@torc/server/health/cluster-view';
+import { mergeReportedLeaders } from '@torc/server/health/cluster-view';
 import { askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom } from '../ring-text/cluster-view.ts';
-import { balanceOf, ringText } from '../ring-text/ring-text.ts';
-import { teach } from '../teach.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
+import { replicaBalanceOf, ringText } from '../ring-text/ring-text.ts';
+import { addExamples } from '../command-help.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 
 export function ringCommand(): Command {
@@ -23,7 +23,7 @@ export function ringCommand(): Command {
     'print the output as JSON; each partition lists the numeric ids ("actor") of its nodes in preference order, and a negative id means that the replica is rebuilding',
     false,
   );
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc ring', 'query the node on port 7379'],
       ["torc ring --json | jq '.ring.members[] | {node, seats}'", ''],
@@ -46,9 +46,9 @@ async function ring({ host, port, credentials, json }: NodeFlags): Promise<numbe
   }
   // Query all members to learn every partition's leader. One member knows the leaders only of the partitions that it
   // replicates.
-  const view = seen.leaders === undefined ? undefined : await viewFrom(asked, credentials);
-  const found = view === undefined ? seen : withLeaders(view);
-  if (json) printJson({ ring: found, places, balance: Object.fromEntries(balanceOf(found)) });
+  const view = seen.leaders === undefined ? undefined : await fetchClusterView(asked, credentials);
+  const found = view === undefined ? seen : mergeReportedLeaders(view);
+  if (json) printJson({ ring: found, places, balance: Object.fromEntries(replicaBalanceOf(found)) });
   else process.stdout.write(ringText(found));
   return 0;
 }

@@ -5,13 +5,13 @@ import { Glob } from '@torc/base/glob';
 import { AskError } from '@torc/server/net/ask-server';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
-import { jsonBytes, printable } from '@torc/server/shown-bytes';
-import { ask } from '../ask-node.ts';
-import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../flags/data-flags.ts';
-import { wholeIn } from '../flags/flag-values.ts';
+import { toJsonBytes, printableValue } from '@torc/server/bytes-text';
+import { askNode } from '../ask-node.ts';
+import { addDataOptions, levelOption, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { integerParser } from '../flags/flag-values.ts';
 import { COLLECTION_READERS } from '../keys/collection-reader.ts';
-import { FAILED, withStore } from '../keys/with-store.ts';
-import { teach } from '../teach.ts';
+import { EXIT_FAILED, withStore } from '../keys/with-store.ts';
+import { addExamples } from '../command-help.ts';
 
 interface ScanFlags extends KeyFlags {
   readonly prefix?: string;
@@ -42,13 +42,15 @@ export function scanCommand(): Command {
         .conflicts('level'),
     )
     .addOption(
-      new Option('--limit <number>', 'stop after this many keys').default(NO_LIMIT, 'all').argParser(wholeIn(1, 1e12)),
+      new Option('--limit <number>', 'stop after this many keys')
+        .default(NO_LIMIT, 'all')
+        .argParser(integerParser(1, 1e12)),
     )
     .option('--count', 'print only the number of keys', false)
     .option('--hex', 'print keys in hexadecimal, as accepted by --hex in other commands', false)
     .addOption(levelOption());
   addDataOptions(command);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc scan --prefix user: --limit 20', ''],
       ["torc scan --match 'user:*:name'", 'list the keys that match a pattern (quote it in the shell)'],
@@ -78,7 +80,7 @@ async function scan(flags: ScanFlags): Promise<void> {
       if (shown === limit) break;
     }
     if (count) process.stdout.write(flags.json ? `${JSON.stringify({ count: shown })}\n` : `${shown}\n`);
-    return shown === 0 ? FAILED : 0;
+    return shown === 0 ? EXIT_FAILED : 0;
   });
 }
 
@@ -92,7 +94,7 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
   const name = (await hasRingScan(flags)) ? 'TORC.SCAN' : 'SCAN';
   let cursor = '0';
   do {
-    const reply = await ask(flags, [name, cursor, ...options]);
+    const reply = await askNode(flags, [name, cursor, ...options]);
     if (reply instanceof ErrorReply) throw new AskError(`${name}: ${reply.text}`);
     const [next, keys] = reply as [Uint8Array, Uint8Array[]];
     for (const key of keys) yield Buffer.from(key);
@@ -102,7 +104,7 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
 
 async function hasRingScan(flags: ScanFlags): Promise<boolean> {
   try {
-    const reply = await ask(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
+    const reply = await askNode(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
     return !(reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command'));
   } catch (error) {
     if (!(error instanceof AskError && error.message.includes('NOPERM'))) throw error;
@@ -115,7 +117,7 @@ async function hasRingScan(flags: ScanFlags): Promise<boolean> {
  * `--match`, the prefix is the literal part of the pattern before its first wildcard.
  */
 function wantedOf({ match, prefix = '' }: ScanFlags): { readonly prefix: Uint8Array; readonly glob?: Glob } {
-  if (match === undefined) return { prefix: keyOf(prefix, { hex: false }) };
+  if (match === undefined) return { prefix: parseKeyArgument(prefix, { hex: false }) };
   const [plain = ''] = /^[^*?[\\]*/.exec(match) ?? [];
   return { prefix: Buffer.from(plain, 'utf8'), glob: new Glob(Buffer.from(match, 'utf8')) };
 }
@@ -124,7 +126,7 @@ function wantedOf({ match, prefix = '' }: ScanFlags): { readonly prefix: Uint8Ar
  * Formats one key as an output line. By default the key is escaped on a terminal, and written as raw bytes otherwise.
  */
 function lineOf(key: Buffer, { json, hex }: ScanFlags): string | Uint8Array {
-  if (json) return `${JSON.stringify({ key: jsonBytes(key) })}\n`;
+  if (json) return `${JSON.stringify({ key: toJsonBytes(key) })}\n`;
   if (hex) return `${key.toString('hex')}\n`;
-  return process.stdout.isTTY ? `${printable(key)}\n` : Buffer.concat([key, Buffer.from('\n')]);
+  return process.stdout.isTTY ? `${printableValue(key)}\n` : Buffer.concat([key, Buffer.from('\n')]);
 }

@@ -1,18 +1,18 @@
 /** Runs the node for `torc start` until it is stopped, and reports any failure in one line. */
 import process from 'node:process';
-import { inlineMore } from '@torc/server/process/compiler-budget';
+import { raiseInliningLimits } from '@torc/server/process/inlining-limits';
 import { endpointText } from '@torc/server/net/endpoint';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
-import { LostDirectoryError } from '@torc/server/directory/tenure';
-import { ownPlace, REJOIN_ADVICE, SupersededError } from '@torc/server/join/peering';
-import { UnsafeBindError } from '@torc/server/protection';
+import { LostDirectoryError } from '@torc/server/directory/directory-lock-guard';
+import { resolveOwnAddress, REJOIN_ADVICE, SupersededError } from '@torc/server/join/peer-network';
+import { UnsafeBindError } from '@torc/server/secure-bind';
 import { setExitCode } from '../exit.ts';
-import type { Forming } from '../settings/forming.ts';
-import { startProblem } from '../settings/start-problem.ts';
+import type { RingFormation } from '../settings/ring-formation.ts';
+import { startErrorMessage } from '../settings/start-error-message.ts';
 
 /**
  * How long a member waits for its peers before printing the ready line. The wait is bounded because a script may start
@@ -28,14 +28,14 @@ interface FoundRing {
  * Starts the node and runs it until it is stopped. If `forming` is given, the node first creates or joins a ring,
  * unless its data directory shows that it is already a member.
  */
-export async function startNode(options: ServeOptions, forming: Forming | undefined): Promise<void> {
+export async function startNode(options: ServeOptions, forming: RingFormation | undefined): Promise<void> {
   const { dataDirectory, logger, peering, port } = options;
-  const own = peering && ownPlace(peering, options);
-  const isAlone = own === undefined && forming === undefined;
+  const own = peering && resolveOwnAddress(peering, options);
+  const isStandalone = own === undefined && forming === undefined;
   // Limit the growth of V8's heap. This must happen early, because it cannot shrink a young generation that has already
   // grown.
   keepHeapSmall();
-  const ports = isAlone
+  const ports = isStandalone
     ? port
     : `${own?.port ?? port} or ${own?.peerPort ?? options.peerPort ?? port + PEER_PORT_OFFSET}`;
   const tlsPort = options.tlsPort === undefined || options.tlsPort === port ? '' : ` or ${options.tlsPort}`;
@@ -83,7 +83,7 @@ async function run(
 ): Promise<void> {
   // Install the signal handlers first, so that a signal during a slow start is not missed.
   const stopped = stopSignal();
-  inlineMore();
+  raiseInliningLimits();
   // A closed standard output must not stop the node.
   process.stdout.on('error', () => {});
   let found: FoundRing | undefined;
@@ -92,7 +92,7 @@ async function run(
     try {
       server = await start(stopped, found);
     } catch (error) {
-      process.stderr.write(`torc: ${startProblem(error, directory, port)}\n`);
+      process.stderr.write(`torc: ${startErrorMessage(error, directory, port)}\n`);
       setExitCode(error instanceof UnsafeBindError ? 2 : 1);
     }
     found = server && (await runUntilClosed(server, stopped, directory));
@@ -107,7 +107,13 @@ async function runUntilClosed(
   directory: string,
 ): Promise<FoundRing | undefined> {
   const restart = server.needsRestart.then((foundClusterId) => ({ foundClusterId }));
-  const end = await Promise.race([stopped, server.asked.then(() => undefined), server.removed, server.failed, restart]);
+  const end = await Promise.race([
+    stopped,
+    server.shutdownRequested.then(() => undefined),
+    server.removed,
+    server.failed,
+    restart,
+  ]);
   if (end instanceof Error) {
     process.stderr.write(`torc: stopped because ${failureText(end)}\n`);
     process.exit(1);

@@ -4,16 +4,16 @@
  */
 import process from 'node:process';
 import { Command, Option } from 'commander';
-import { checkedStart } from '../settings/config-check.ts';
+import { checkStartConfig } from '../settings/config-check.ts';
 import { readConfigFile } from '../settings/config-file.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
-import { printedConfig } from '../settings/printed-config.ts';
-import { plain, type Setting } from '../settings/setting.ts';
-import { settle } from '../settings/settled.ts';
+import { formatEffectiveConfig } from '../settings/effective-config.ts';
+import { trimAndUnquote, type Setting } from '../settings/setting.ts';
+import { resolveSettings } from '../settings/resolve-settings.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { planStart, type StartPlan } from '../settings/start-plan.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../settings/start-settings.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 import { packageVersion } from '../version.ts';
 import { startNode } from './start-node.ts';
 
@@ -41,7 +41,7 @@ export function startCommand(): Command {
       false,
     )
     .option('--print-config', 'print the effective settings as a TOML file, with the source of each value', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc start', 'port 7379, data in ./data/node-1'],
       ['torc start --port 0 --data /tmp/try', 'pick a free port and print it'],
@@ -55,10 +55,11 @@ export function startCommand(): Command {
   return command.action(async (flags: ConfigFlags) => {
     try {
       const plan = planOf(command, flags);
-      if (flags.printConfig) process.stdout.write(printedConfig(START_SETTINGS, plan.settled));
+      if (flags.printConfig) process.stdout.write(formatEffectiveConfig(START_SETTINGS, plan.resolved));
       // If `--print-config` is also given, print the result of `--config-check` as a comment, so that the output
       // remains valid TOML.
-      if (flags.configCheck) process.stdout.write(`${flags.printConfig ? '\n# ' : ''}${await checkedStart(plan)}\n`);
+      if (flags.configCheck)
+        process.stdout.write(`${flags.printConfig ? '\n# ' : ''}${await checkStartConfig(plan)}\n`);
       if (flags.printConfig || flags.configCheck) return;
       await startNode(plan.start.options, plan.start.forming);
     } catch (error) {
@@ -70,10 +71,10 @@ export function startCommand(): Command {
 
 function planOf(command: Command, { config }: ConfigFlags): StartPlan {
   // An empty TORC_CONFIG means that there is no file.
-  const path = plain(config ?? '');
+  const path = trimAndUnquote(config ?? '');
   const file = path === '' ? new Map<string, never>() : readConfigFile(path, ALL_SETTINGS);
   const flags = new Map(ALL_SETTINGS.flatMap((setting) => flagGiven(command, setting)));
-  const { settled, options } = settle(ALL_SETTINGS, { flags, environment: process.env, file });
+  const { resolved: settled, options } = resolveSettings(ALL_SETTINGS, { flags, environment: process.env, file });
   const scaled = options.policyFile === undefined ? {} : { autoscale: readPolicyFile(options.policyFile) };
   return planStart(settled, { ...options, ...scaled }, packageVersion());
 }
@@ -82,14 +83,14 @@ function planOf(command: Command, { config }: ConfigFlags): StartPlan {
  * Builds the command-line options for a setting. The default value given here is only displayed in `--help`; the
  * effective value is resolved later from flags, environment and file.
  */
-function optionsOf({ name, takes, about, usual, choices, clean, read }: Setting): readonly Option[] {
-  if (takes === undefined) return [new Option(`--${name}`, about), new Option(`--no-${name}`).hideHelp()];
-  const says = typeof usual === 'object' ? usual.says : usual;
-  const option = new Option(`--${name} <${takes}>`, about).default(says, says);
+function optionsOf({ name, valueName, about, defaultValue, choices, normalize, read }: Setting): readonly Option[] {
+  if (valueName === undefined) return [new Option(`--${name}`, about), new Option(`--no-${name}`).hideHelp()];
+  const says = typeof defaultValue === 'object' ? defaultValue.description : defaultValue;
+  const option = new Option(`--${name} <${valueName}>`, about).default(says, says);
   if (choices !== undefined) option.choices(choices);
   return [
     option.argParser((text) => {
-      read(clean(text));
+      read(normalize(text));
       return text;
     }),
   ];

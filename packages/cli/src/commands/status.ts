@@ -2,15 +2,15 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { aloneProblems, problemsOf } from '@torc/server/health/problems';
-import { limitingNotes } from '@torc/server/health/database-text';
-import { pendingOf } from '@torc/server/health/pending';
+import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
+import { unshardedBottleneckNotes } from '@torc/server/health/database-text';
+import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { viewFrom } from '../ring-text/cluster-view.ts';
-import { aloneText, statusText } from '../ring-text/status-text.ts';
-import { teach } from '../teach.ts';
+import { fetchClusterView } from '../ring-text/cluster-view.ts';
+import { standaloneStatusText, statusText } from '../ring-text/status-text.ts';
+import { addExamples } from '../command-help.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 
 const WELL = 0;
@@ -22,7 +22,7 @@ export function statusCommand(): Command {
     .description('Show the state, replicas, keys, disk and memory use of each node, and list any problems.');
   addNodeOptions(command);
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc status', 'check the node or ring on port 7379'],
       ['torc status --json | jq .problems', ''],
@@ -34,17 +34,25 @@ export function statusCommand(): Command {
 
 async function status({ host, port, credentials, json }: NodeFlags): Promise<number> {
   const asked = await askStatus({ host, port, credentials });
-  const view = await viewFrom(asked, credentials);
-  const problems = view === undefined ? aloneProblems(asked) : problemsOf(view);
+  const view = await fetchClusterView(asked, credentials);
+  const problems = view === undefined ? standaloneProblems(asked) : ringProblems(view);
   if (json) {
     const { ring, places, changes = [] } = asked;
     const nodes = view === undefined ? undefined : [...view.answers].map(([node, answer]) => nodeJson(node, answer));
     printJson(
       view === undefined
         ? { ...asked, problems }
-        : { ring, places, nodes, changes, pending: pendingOf(view), limits: limitingNotes(view), problems },
+        : {
+            ring,
+            places,
+            nodes,
+            changes,
+            pending: replicationBacklogOf(view),
+            limits: unshardedBottleneckNotes(view),
+            problems,
+          },
     );
-  } else process.stdout.write(view === undefined ? aloneText(asked) : statusText(view));
+  } else process.stdout.write(view === undefined ? standaloneStatusText(asked) : statusText(view));
   return problems.length === 0 ? WELL : NOT_WELL;
 }
 

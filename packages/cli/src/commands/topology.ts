@@ -4,12 +4,12 @@ import { Argument, Command } from 'commander';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { TopologyHistory, VotersReport } from '@torc/server/status';
-import { ask } from '../ask-node.ts';
+import { askNode } from '../ask-node.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable } from '../table.ts';
-import { teach } from '../teach.ts';
+import { addExamples } from '../command-help.ts';
 
 /** Request timeout. It exceeds the node's own timeout for replacing the voters. */
 const WAIT_MS = 20_000;
@@ -32,7 +32,7 @@ export function topologyCommand(): Command {
     false,
   );
   command.option('--json', 'print the output as JSON', false);
-  teach(command, {
+  addExamples(command, {
     examples: [
       ['torc topology history', 'the last 64 changes'],
       ['torc topology history --json | jq .voters', ''],
@@ -77,7 +77,7 @@ function outcomeText({ verdict }: VotersReport, isAccepted: boolean, recovered: 
 }
 
 async function askMember({ host, port, credentials }: NodeFlags, ...words: readonly string[]): Promise<string> {
-  const answer = replyText(await ask({ host, port, credentials }, words, WAIT_MS));
+  const answer = replyText(await askNode({ host, port, credentials }, words, WAIT_MS));
   if (!answer.startsWith('-')) return answer;
   const next = answer.startsWith('-ERR unknown command') ? 'connect to a member that runs this release of Torc' : '';
   throw new AskError(`${addressOf(host, port)} refused: ${answer.slice(1)}`, next);

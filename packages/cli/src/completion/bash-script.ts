@@ -2,13 +2,13 @@
  * Generates the bash completion script. It completes words without descriptions, and file names for arguments that take
  * a path. Compatible with bash 3.2.
  */
-import type { CompletedCommand, Wanted } from './completed.ts';
+import type { CommandCompletion, ArgumentKind } from './completions.ts';
 
-export function bashScript(commands: readonly CompletedCommand[]): string {
+export function bashScript(commands: readonly CommandCompletion[]): string {
   const names = commands.map(({ name }) => name).join(' ');
   const values = commands.flatMap(({ name, options }) =>
-    options.flatMap(({ flag, wants }) =>
-      wants.kind === 'nothing' ? [] : [`    '${name} ${flag}') ${wordsOf(wants)}; return ;;`],
+    options.flatMap(({ flag, accepts }) =>
+      accepts.kind === 'nothing' ? [] : [`    '${name} ${flag}') ${wordsOf(accepts)}; return ;;`],
     ),
   );
   const rest = commands.map(({ name, options, argument }) => {
@@ -38,8 +38,8 @@ complete -F _torc torc
 `;
 }
 
-function wordsOf(wants: Wanted): string {
-  if (wants.kind === 'choice') return `_torc_words '${wants.choices.join(' ')}'`;
-  if (wants.kind === 'directory') return '_torc_files -d';
-  return wants.kind === 'file' ? '_torc_files -f' : ':';
+function wordsOf(accepts: ArgumentKind): string {
+  if (accepts.kind === 'choice') return `_torc_words '${accepts.choices.join(' ')}'`;
+  if (accepts.kind === 'directory') return '_torc_files -d';
+  return accepts.kind === 'file' ? '_torc_files -f' : ':';
 }

@@ -1,13 +1,13 @@
 /** Generates the fish completion script, with one line for each command and option. */
-import type { CompletedCommand, Wanted } from './completed.ts';
+import type { CommandCompletion, ArgumentKind } from './completions.ts';
 
-export function fishScript(commands: readonly CompletedCommand[]): string {
+export function fishScript(commands: readonly CommandCompletion[]): string {
   const lines = commands.flatMap(({ name, about, options, argument }) => {
     const inside = `complete -c torc -n '__fish_seen_subcommand_from ${name}'`;
     return [
       `complete -c torc -n __fish_use_subcommand -a ${name} -d ${quoted(about)}`,
       ...options.map(
-        (option) => `${inside} -l ${option.flag.slice(2)}${valueOf(option.wants)} -d ${quoted(option.about)}`,
+        (option) => `${inside} -l ${option.flag.slice(2)}${valueOf(option.accepts)} -d ${quoted(option.about)}`,
       ),
       ...(isFile(argument) || argument.kind === 'choice' ? [`${inside}${wordsOf(argument)}`] : []),
     ];
@@ -18,17 +18,17 @@ ${lines.join('\n')}
 `;
 }
 
-function valueOf(wants: Wanted): string {
-  return wants.kind === 'nothing' ? '' : ` -x${wordsOf(wants)}`;
+function valueOf(accepts: ArgumentKind): string {
+  return accepts.kind === 'nothing' ? '' : ` -x${wordsOf(accepts)}`;
 }
 
-function wordsOf(wants: Wanted): string {
-  if (wants.kind === 'choice') return ` -a ${quoted(wants.choices.join(' '))}`;
-  if (wants.kind === 'directory') return " -a '(__fish_complete_directories)'";
-  return wants.kind === 'file' ? " -a '(__fish_complete_path)'" : '';
+function wordsOf(accepts: ArgumentKind): string {
+  if (accepts.kind === 'choice') return ` -a ${quoted(accepts.choices.join(' '))}`;
+  if (accepts.kind === 'directory') return " -a '(__fish_complete_directories)'";
+  return accepts.kind === 'file' ? " -a '(__fish_complete_path)'" : '';
 }
 
-function isFile({ kind }: Wanted): boolean {
+function isFile({ kind }: ArgumentKind): boolean {
   return kind === 'file' || kind === 'directory';
 }
 

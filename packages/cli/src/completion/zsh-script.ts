@@ -1,7 +1,7 @@
 /** Generates the zsh completion script, including a description of each option. */
-import type { CompletedCommand, CompletedOption, Wanted } from './completed.ts';
+import type { CommandCompletion, OptionCompletion, ArgumentKind } from './completions.ts';
 
-export function zshScript(commands: readonly CompletedCommand[]): string {
+export function zshScript(commands: readonly CommandCompletion[]): string {
   const names = commands.map(({ name, about }) => `    ${quoted(`${name}:${about}`)}`);
   const cases = commands.map(({ name, options, argument }) => {
     const specs = [
@@ -31,15 +31,15 @@ if [[ $funcstack[1] == _torc ]]; then _torc "$@"; else compdef _torc torc; fi
 `;
 }
 
-function optionSpec({ flag, about, wants }: CompletedOption): string {
+function optionSpec({ flag, about, accepts }: OptionCompletion): string {
   const text = about.replaceAll(/[[\]\\]/g, '\\$&');
-  return wants.kind === 'nothing' ? `${flag}[${text}]` : `${flag}[${text}]:${flag.slice(2)}:${actionOf(wants)}`;
+  return accepts.kind === 'nothing' ? `${flag}[${text}]` : `${flag}[${text}]:${flag.slice(2)}:${actionOf(accepts)}`;
 }
 
-function actionOf(wants: Wanted): string {
-  if (wants.kind === 'choice') return `(${wants.choices.join(' ')})`;
-  if (wants.kind === 'directory') return '_files -/';
-  return wants.kind === 'file' ? '_files' : ' ';
+function actionOf(accepts: ArgumentKind): string {
+  if (accepts.kind === 'choice') return `(${accepts.choices.join(' ')})`;
+  if (accepts.kind === 'directory') return '_files -/';
+  return accepts.kind === 'file' ? '_files' : ' ';
 }
 
 function quoted(text: string): string {

@@ -1,7 +1,7 @@
 /** Formats the results of `torc verify` and `torc repair --wait` as text or JSON. */
-import { jsonBytes, quoted } from '@torc/server/shown-bytes';
+import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { countText } from '../table.ts';
-import type { PartitionResult } from './compare-ring.ts';
+import type { PartitionResult } from './compare-replicas.ts';
 
 /**
  * Maximum keys, and pages, printed per follower and partition. The JSON output has every key that the leader reported.
@@ -18,7 +18,7 @@ export function comparisonJson(results: readonly PartitionResult[]): object {
       leader,
       follower,
       leaves,
-      keys: keys.map((one) => ({ ...one, key: jsonBytes(Buffer.from(one.key, 'hex')) })),
+      keys: keys.map((one) => ({ ...one, key: toJsonBytes(Buffer.from(one.key, 'hex')) })),
       ...(pages && { pages }),
     })),
   }));
@@ -58,7 +58,7 @@ function differenceLines({ placementClass, partition }: PartitionResult, differe
     `Partition ${partition}${placementClass === 'default' ? '' : ` (${placementClass})`}: ${node} differs from its leader ${leader} in ${countText(leaves, 'key range')}`,
     ...keys
       .slice(0, SHOWN_KEYS)
-      .map(({ db, key, lacking }) => `  db ${db} ${quoted(Buffer.from(key, 'hex'))}: ${how[lacking]}`),
+      .map(({ db, key, lacking }) => `  db ${db} ${quoteBytes(Buffer.from(key, 'hex'))}: ${how[lacking]}`),
     ...pages
       .slice(0, SHOWN_KEYS)
       .map(

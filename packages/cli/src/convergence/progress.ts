@@ -18,11 +18,11 @@ export function progressLine(): StatusLine {
   };
 }
 
-export function barText(done: number, all: number): string {
-  return `${barOf(done, all)} ${done} of ${all} partitions`;
+export function partitionProgressText(done: number, all: number): string {
+  return `${progressBar(done, all)} ${done} of ${all} partitions`;
 }
 
-export function barOf(done: number, all: number): string {
+export function progressBar(done: number, all: number): string {
   const width = all === 0 ? 0 : Math.floor((BAR_WIDTH * Math.max(0, done)) / all);
   return `[${'#'.repeat(width).padEnd(BAR_WIDTH, '.')}]`;
 }

@@ -7,12 +7,12 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
+import { GC_FLAGS } from '@torc/server/process/relaunch';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { liveHolder } from '@torc/server/directory/lock-holder';
+import { liveHolderPid } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
-import { MembershipError, requireNotRemoved } from '@torc/server/join/peering';
+import { MembershipError, requireNotRemoved } from '@torc/server/join/peer-network';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
@@ -30,11 +30,11 @@ export interface DevFlags extends HttpFlags, LayoutFlags {
 const STOP_MS = 10_000;
 
 /** Maximum time for which the nodes' output is withheld while they connect to each other. */
-const MEET_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 10_000;
 
 /** How long to wait for a directory lock: the nodes of a killed `torc dev` may still be shutting down. */
-const LEAVE_MS = 2000;
-const LOOK_MS = 50;
+const LOCK_WAIT_MS = 2000;
+const POLL_MS = 50;
 
 interface DevNode {
   readonly child: ChildProcess;
@@ -79,7 +79,7 @@ export class DevCluster {
         process.stderr.write(`torc: ${name} was removed from the ring, and is not started\n`);
       else if (!running.has(name)) this.#start(name, port + i, [...founding, ...(http[i] ?? [])]);
     }
-    const late = setTimeout(() => this.#showLate(), MEET_MS);
+    const late = setTimeout(() => this.#onConnectTimeout(), CONNECT_TIMEOUT_MS);
     await Promise.all(this.#nodes.map(({ ended }) => ended));
     clearTimeout(late);
   }
@@ -89,61 +89,52 @@ export class DevCluster {
     const args = ['start', '--bootstrap', '--node', name, '--port', String(port), ...flags];
     const child = spawn(
       process.execPath,
-      [
-        ...COLLECTOR_FLAGS,
-        ...process.execArgv,
-        this.#main,
-        ...args,
-        '--data',
-        join(data, name),
-        '--log-level',
-        logLevel,
-      ],
+      [...GC_FLAGS, ...process.execArgv, this.#main, ...args, '--data', join(data, name), '--log-level', logLevel],
       // Spawn the node in its own process group, so that Ctrl-C reaches only the `torc dev` process, which then stops
       // the nodes.
       { stdio: ['ignore', 'pipe', 'inherit', 'ipc'], detached: true },
     );
     const ended = new Promise<void>((resolve) => {
       child.once('exit', (code, signal) => {
-        this.#ended(name, code, signal);
+        this.#onExit(name, code, signal);
         resolve();
       });
     });
     const node: DevNode = { child, ended, lines: [], isReady: false, isJoined: false };
     this.#nodes.push(node);
-    if (child.stdout !== null) createInterface(child.stdout).on('line', (line) => this.#said(node, line));
+    if (child.stdout !== null) createInterface(child.stdout).on('line', (line) => this.#onOutputLine(node, line));
   }
 
-  #said(node: DevNode, line: string): void {
+  #onOutputLine(node: DevNode, line: string): void {
     const isReady = line.startsWith('torc ready');
     const isJoined = line.startsWith('torc joined');
     node.isReady ||= isReady;
     node.isJoined ||= isJoined;
     if (!isJoined) node.lines.push(line);
     const areTogether = this.#nodes.every((one) => one.isReady && one.isJoined);
-    if (areTogether || this.#isShown) this.#show();
+    if (areTogether || this.#isShown) this.#flushOutput();
     if (!areTogether || !(isReady || isJoined)) return;
     const { nodes, port } = this.#flags;
     process.stdout.write(`torc cluster ready nodes=${nodes} resp=127.0.0.1:${port}-${port + nodes - 1}\n`);
-    if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') this.#hint();
+    if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') this.#printSuggestions();
   }
 
-  #showLate(): void {
+  #onConnectTimeout(): void {
     if (this.#isShown) return;
     // Scripts search both output streams for the words of the ready line, so this notice must not quote them.
     process.stderr.write(
       'torc: the nodes are still connecting to each other: writes may fail until they are connected\n',
     );
-    this.#show();
+    this.#flushOutput();
   }
 
-  #show(): void {
+  #flushOutput(): void {
     this.#isShown = true;
     for (const { lines } of this.#nodes) for (const line of lines.splice(0)) process.stdout.write(`${line}\n`);
   }
 
   /** Suggests three commands to a first-time user. */
-  #hint(): void {
+  #printSuggestions(): void {
     const { nodes, port } = this.#flags;
     const torc = process.env['TORC_HINTS'] === '1' ? 'npm run torc --' : 'torc';
     const other = port === DEFAULT_PORT ? '' : ` --port ${port}`;
@@ -152,7 +143,7 @@ export class DevCluster {
     );
   }
 
-  #ended(name: string, code: number | null, signal: NodeJS.Signals | null): void {
+  #onExit(name: string, code: number | null, signal: NodeJS.Signals | null): void {
     if (code === 0 && (this.#isStopping || wasRemoved(join(this.#flags.data, name)))) return;
     process.stderr.write(`torc: ${name} exited with ${signal ?? `exit code ${code}`}\n`);
     setExitCode(1);
@@ -183,16 +174,16 @@ function wasRemoved(directory: string): boolean {
   }
 }
 
-/** Returns the process ids, by node name, of the nodes whose directories are still locked after `LEAVE_MS`. */
+/** Returns the process ids, by node name, of the nodes whose directories are still locked after `LOCK_WAIT_MS`. */
 async function runningAmong(names: readonly string[], data: string): Promise<ReadonlyMap<string, number>> {
-  const deadline = performance.now() + LEAVE_MS;
+  const deadline = performance.now() + LOCK_WAIT_MS;
   for (;;) {
     const running = new Map<string, number>();
     for (const name of names) {
-      const pid = liveHolder(join(data, name));
+      const pid = liveHolderPid(join(data, name));
       if (pid !== undefined) running.set(name, pid);
     }
     if (running.size === 0 || performance.now() >= deadline) return running;
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
   }
 }

@@ -1,9 +1,9 @@
 /** Chooses the layout flags with which `torc dev` starts its nodes. */
 import { existsSync } from 'node:fs';
 import { databaseListText } from '@torc/server/join/database-list';
-import { EARLIER_LAYOUTS } from '@torc/server/join/layout-candidates';
-import { expectedMembers, parsePeerList } from '@torc/server/join/peer-list';
-import { clusterIdIn } from '@torc/server/join/peering';
+import { LEGACY_LAYOUTS } from '@torc/server/join/layout-candidates';
+import { expectedMembership, parsePeerList } from '@torc/server/join/peer-list';
+import { readClusterId } from '@torc/server/join/peer-network';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 
 export interface LayoutFlags {
@@ -16,9 +16,9 @@ export interface LayoutFlags {
  * directories were deleted could create a second ring before they find the third.
  */
 export function layoutArguments(flags: LayoutFlags, directories: readonly string[], peers: string): string[] {
-  const ids = directories.filter(existsSync).map((directory) => clusterIdIn(new ReadOnlyDisk(directory)));
-  const earlier = EARLIER_LAYOUTS.find((layouts) =>
-    ids.includes(expectedMembers(parsePeerList(peers), '', false, layouts).clusterId),
+  const ids = directories.filter(existsSync).map((directory) => readClusterId(new ReadOnlyDisk(directory)));
+  const earlier = LEGACY_LAYOUTS.find((layouts) =>
+    ids.includes(expectedMembership(parsePeerList(peers), '', false, layouts).clusterId),
   );
   const { sharded, unsharded } =
     earlier === undefined ? flags : { sharded: 'none', unsharded: databaseListText(earlier.unsharded) };

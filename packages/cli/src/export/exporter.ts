@@ -12,16 +12,22 @@ import type { ExportFormat } from './export-format.ts';
 import type { ExportSource, ValuePart } from './export-source.ts';
 
 /** The data that an export can leave out. The last two affect a whole key. */
-export type LossKind = 'field-expiries' | 'siblings' | 'libraries' | 'refused-library' | 'changing' | 'unreadable';
+export type ExportLossKind =
+  | 'field-expiries'
+  | 'siblings'
+  | 'libraries'
+  | 'refused-library'
+  | 'changing'
+  | 'unreadable';
 
-export interface Loss {
-  readonly kind: LossKind;
+export interface ExportLoss {
+  readonly kind: ExportLossKind;
   readonly key?: { readonly db: number; readonly name: Uint8Array };
   readonly detail: string;
 }
 
 export interface ExportListener {
-  onLoss(loss: Loss): void;
+  onLoss(loss: ExportLoss): void;
   /** The key is in the file, but not every server can read it. */
   onWarning(key: { readonly db: number; readonly name: Uint8Array }, detail: string): void;
 }
@@ -87,7 +93,7 @@ export class Exporter {
     const startBytes = this.#file.sizeBytes;
     const restoreFormat = this.#format.savepoint();
     let options = this.#options;
-    let loss: Loss | undefined;
+    let loss: ExportLoss | undefined;
     for (let attempt = 1; attempt <= MAX_ATTEMPTS && loss?.kind !== 'unreadable'; attempt += 1) {
       try {
         const first = await ((attempt === 1 ? readAhead : undefined) ?? source.part(name, options));

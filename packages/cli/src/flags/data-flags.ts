@@ -1,10 +1,10 @@
 /** Flags shared by the commands that work on keys: node, database, consistency level and key encoding. */
-import { NAMED_LEVELS, type Level } from '@torc/base/level';
+import { NAMED_LEVELS, type Level } from '@torc/base/consistency-level';
 import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { wholeIn } from './flag-values.ts';
-import { addNodeOptions, NODE_GROUP, type NodeFlags } from './node-flags.ts';
+import { integerParser } from './flag-values.ts';
+import { addNodeOptions, CONNECTION_HELP_GROUP, type NodeFlags } from './node-flags.ts';
 
 export interface DataFlags extends NodeFlags {
   readonly db: number;
@@ -23,8 +23,8 @@ export function addDataOptions(command: Command): void {
   command.addOption(
     new Option('--db <number>', 'database number, as in SELECT')
       .default(0)
-      .argParser(wholeIn(0, LAST_DB))
-      .helpGroup(NODE_GROUP),
+      .argParser(integerParser(0, LAST_DB))
+      .helpGroup(CONNECTION_HELP_GROUP),
   );
 }
 
@@ -40,7 +40,7 @@ export function levelOption(): Option {
 }
 
 /** Converts an argument to a key. Throws an `InvalidArgumentError` for invalid UTF-8 or invalid hexadecimal. */
-export function keyOf(text: string, { hex }: Pick<KeyFlags, 'hex'>): Uint8Array {
+export function parseKeyArgument(text: string, { hex }: Pick<KeyFlags, 'hex'>): Uint8Array {
   if (!hex) {
     // Node replaces invalid UTF-8 in arguments with U+FFFD, which would silently address a different key.
     if (text.includes('\ufffd')) {

@@ -4,7 +4,7 @@ import { PeerListError } from '@torc/server/join/peer-list';
 import { InvalidArgumentError } from 'commander';
 
 /** Returns the list in its canonical form. */
-export function databases(text: string): string {
+export function parseDatabasesArgument(text: string): string {
   try {
     return databaseListText(parseDatabaseList(text));
   } catch (error) {

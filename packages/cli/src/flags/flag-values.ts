@@ -7,10 +7,10 @@ const UNITS: readonly (readonly [name: string, bytes: number])[] = [
   ['kb', 1024],
 ];
 
-export function parseWhole(text: string, least: number, most: number): number {
+export function parseInteger(text: string, min: number, max: number): number {
   const value = Number(text);
-  if (/^\d{1,15}$/.test(text) && value >= least && value <= most) return value;
-  throw new InvalidArgumentError(`expected an integer from ${least} to ${most}.`);
+  if (/^\d{1,15}$/.test(text) && value >= min && value <= max) return value;
+  throw new InvalidArgumentError(`expected an integer from ${min} to ${max}.`);
 }
 
 /** The exponent of each size suffix. The base is 1024 if `b` or `i` follows, else 1000, as in Redis and Kubernetes. */
@@ -20,22 +20,22 @@ const POWERS: Readonly<Record<string, number>> = { k: 1, m: 2, g: 3, t: 4 };
  * Parses a byte count, or a number with a unit: `2gb`, `2 GB`, `2GiB`, `2Gi`, or the decimal `2G`. At most two decimal
  * places are accepted, because in some locales 1.234 means 1,234.
  */
-export function parseSize(text: string, least: number, most: number): number {
+export function parseSize(text: string, min: number, max: number): number {
   const [, amount = '', letter = '', kind = ''] =
     /^(\d{1,15}|\d{1,12}\.\d{1,2}(?=\s*[kmgt]))\s*(?:([kmgt])(b|i|ib)?|b|bytes)?$/i.exec(text) ?? [];
   const unit = (kind === '' ? 1000 : 1024) ** (POWERS[letter.toLowerCase()] ?? 0);
   const bytes = Math.round(Number(amount) * unit);
-  if (amount !== '' && bytes >= least && bytes <= most) return bytes;
-  const range = `from ${sizeText(least)} to ${sizeText(most)}`;
+  if (amount !== '' && bytes >= min && bytes <= max) return bytes;
+  const range = `from ${sizeText(min)} to ${sizeText(max)}`;
   throw new InvalidArgumentError(
     `expected a size ${range}, in bytes or with a unit: 512mb, 1.5gb and 2GiB use powers of 1024, and 2G uses powers of 1000.`,
   );
 }
 
-export function parseShare(text: string, least: number, most: number): number {
+export function parseFraction(text: string, min: number, max: number): number {
   const value = Number(text);
-  if (/^\d{1,3}(\.\d{1,6})?$/.test(text) && value >= least && value <= most) return value;
-  throw new InvalidArgumentError(`expected a number from ${least} to ${most}.`);
+  if (/^\d{1,3}(\.\d{1,6})?$/.test(text) && value >= min && value <= max) return value;
+  throw new InvalidArgumentError(`expected a number from ${min} to ${max}.`);
 }
 
 /** Formats a size in flag syntax, using the largest unit that divides it exactly. */
@@ -56,6 +56,6 @@ export function parseDuration(text: string): number {
 }
 
 /** Returns an option parser for integers in the given range. */
-export function wholeIn(least: number, most: number): (text: string) => number {
-  return (text) => parseWhole(text, least, most);
+export function integerParser(min: number, max: number): (text: string) => number {
+  return (text) => parseInteger(text, min, max);
 }

@@ -6,15 +6,15 @@ import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
 import { parseRedisUrl, type RedisUrl } from '@torc/client/connection/redis-url';
 import type { Credentials, TlsOptions } from '@torc/client/connection/setup';
-import { requireUsable } from '@torc/client/socket';
-import { decodedText } from '@torc/server/process/decoded-text';
+import { requireSecureContext } from '@torc/client/socket';
+import { decodeTextFile } from '@torc/server/process/decode-text-file';
 import { readPasswordFile, readTextFile, TextFileError } from '@torc/server/process/text-file';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { Option, type Command } from 'commander';
-import { wholeIn } from './flag-values.ts';
+import { integerParser } from './flag-values.ts';
 
 /** The exit code when no node could be reached. */
-export const NOT_ASKED = 2;
+export const EXIT_UNREACHABLE = 2;
 
 export interface NodeFlags {
   readonly host: string;
@@ -24,7 +24,7 @@ export interface NodeFlags {
 }
 
 /** The heading of the connection options in `--help`. */
-export const NODE_GROUP = 'Connection:';
+export const CONNECTION_HELP_GROUP = 'Connection:';
 const LOGIN_GROUP = 'User and TLS:';
 
 const MAX_PEM_BYTES = 1024 * 1024;
@@ -34,7 +34,7 @@ export function addNodeOptions(command: Command): void {
     new Option('--host <address>', 'host name or address of the node').default('127.0.0.1'),
     new Option('--port <port>', 'client port of the node')
       .default(DEFAULT_PORT)
-      .argParser(wholeIn(1, 65_535))
+      .argParser(integerParser(1, 65_535))
       .env('TORC_PORT'),
     new Option('--url <url>', 'connection URL: redis://user@host:port/db, or rediss:// for TLS').env('TORC_URL'),
   ];
@@ -54,11 +54,11 @@ export function addNodeOptions(command: Command): void {
       "name to expect in the nodes' certificates, if it differs from the host",
     ).env('TORC_TLS_SERVER_NAME'),
   ];
-  for (const option of node) command.addOption(option.helpGroup(NODE_GROUP));
+  for (const option of node) command.addOption(option.helpGroup(CONNECTION_HELP_GROUP));
   for (const option of login) command.addOption(option.helpGroup(LOGIN_GROUP));
   command.hook('preAction', () => {
     try {
-      settleNode(command);
+      resolveNodeFlags(command);
     } catch (error) {
       if (!(error instanceof TorcError || error instanceof TextFileError)) throw error;
       command.error(`error: ${error.message}`);
@@ -67,7 +67,7 @@ export function addNodeOptions(command: Command): void {
 }
 
 /** Resolves flags, URL and environment into the values of `NodeFlags`. */
-function settleNode(command: Command): void {
+function resolveNodeFlags(command: Command): void {
   const isFlag = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
   const given = (name: string): string | undefined => String(command.getOptionValue(name) ?? '').trim() || undefined;
   const url = urlOf(given('url'), isFlag('url'));
@@ -77,10 +77,10 @@ function settleNode(command: Command): void {
   const file = url?.password === undefined || isFlag('passwordFile') ? given('passwordFile') : undefined;
   const variable = process.env['TORC_PASSWORD']?.replace(/[\r\n]+$/, '') || undefined;
   const password = file === undefined ? (url?.password ?? variable) : readPasswordFile(file);
-  const [ca, cert, key] = ['tlsCa', 'tlsCert', 'tlsKey'].map((name) => pemIn(given(name)));
+  const [ca, cert, key] = ['tlsCa', 'tlsCert', 'tlsKey'].map((name) => readPemFile(given(name)));
   const tls: TlsOptions = { ca, cert, key, serverName: given('tlsServerName') };
   const isTls = isFlag('tls') || url?.isTls === true || Object.values(tls).some((value) => value !== undefined);
-  if (isTls) requireUsable(tls);
+  if (isTls) requireSecureContext(tls);
   const credentials: Credentials = { user: given('user'), password, tls: isTls ? tls : undefined };
   command.setOptionValue('credentials', credentials);
 }
@@ -94,6 +94,6 @@ function urlOf(text: string | undefined, isFlag: boolean): RedisUrl | undefined 
   );
 }
 
-export function pemIn(path: string | undefined): string | undefined {
-  return path === undefined ? undefined : decodedText(readTextFile(path, MAX_PEM_BYTES));
+export function readPemFile(path: string | undefined): string | undefined {
+  return path === undefined ? undefined : decodeTextFile(readTextFile(path, MAX_PEM_BYTES));
 }

@@ -1,6 +1,6 @@
 /** Decides which databases of the source are imported, and into which databases of the target. */
 import { InvalidArgumentError } from 'commander';
-import { parseWhole } from '../flags/flag-values.ts';
+import { parseInteger } from '../flags/flag-values.ts';
 import { ImportError } from './import-error.ts';
 
 export const DATABASE_COUNT = 16;
@@ -42,12 +42,12 @@ export class DatabaseMap {
 }
 
 /** Parses `0:1,2:5`, and adds it to the moves of earlier flags. */
-export function parseMoves(text: string, earlier: ReadonlyMap<number, number> | undefined): Map<number, number> {
+export function parseDatabaseMap(text: string, earlier: ReadonlyMap<number, number> | undefined): Map<number, number> {
   const moves = new Map(earlier);
   for (const move of text.split(',')) {
     const [, from, to] = /^\s*(\d+):(\d+)\s*$/.exec(move) ?? [];
     if (from === undefined || to === undefined) throw new InvalidArgumentError('expected SOURCE:TARGET, such as 0:1.');
-    const [source, target] = [parseWhole(from, 0, MAX_SOURCE_DB), parseWhole(to, 0, DATABASE_COUNT - 1)];
+    const [source, target] = [parseInteger(from, 0, MAX_SOURCE_DB), parseInteger(to, 0, DATABASE_COUNT - 1)];
     if (moves.has(source) || [...moves.values()].includes(target)) {
       throw new InvalidArgumentError('each database may be named once as a source, and once as a target.');
     }
@@ -57,5 +57,5 @@ export function parseMoves(text: string, earlier: ReadonlyMap<number, number> | 
 }
 
 export function parseSourceDatabases(text: string): readonly number[] {
-  return text.split(',').map((one) => parseWhole(one.trim(), 0, MAX_SOURCE_DB));
+  return text.split(',').map((one) => parseInteger(one.trim(), 0, MAX_SOURCE_DB));
 }

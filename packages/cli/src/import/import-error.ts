@@ -4,6 +4,6 @@ export class ImportError extends Error {
 }
 
 /** Makes a server's or a file's words safe to print on a terminal. */
-export function safeText(text: string): string {
+export function stripControlCharacters(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
 }

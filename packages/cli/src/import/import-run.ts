@@ -1,21 +1,21 @@
 /** The passes of `torc import` over its source: the import or its dry run, following, and verification. */
 import process from 'node:process';
 import { countText } from '../table.ts';
-import { type LiveLine, showProgress, type WorkState } from '../work-progress.ts';
+import { type LiveStatusLine, showProgress, type ProgressState } from '../work-progress.ts';
 import type { DatabaseMap } from './database-map.ts';
-import { Follower } from './follow/follower.ts';
+import { SourceFollower } from './follow/follower.ts';
 import { ImportError } from './import-error.ts';
 import { KeyFilter } from './key-filter.ts';
-import { IGNORING_SINK } from './key-sink.ts';
+import { DISCARDING_SINK } from './key-sink.ts';
 import { KeyVerifier } from './key-verifier.ts';
 import { KeyWriter } from './key-writer.ts';
 import { onInterrupt } from './on-interrupt.ts';
 import { ReplicaLink } from './source/replica-link.ts';
 import type { ServerSource } from './source/server-source.ts';
-import type { ReadProgress, Source } from './source/source.ts';
-import { type Summary, Tally } from './tally.ts';
+import type { ReadProgress, ImportSource } from './source/source.ts';
+import { type ImportSummary, ImportTally } from './tally.ts';
 import { TargetDatabases } from './target/target-databases.ts';
-import type { Target } from './target/target.ts';
+import type { ImportTarget } from './target/target.ts';
 
 export interface ImportOptions {
   readonly map: DatabaseMap;
@@ -30,11 +30,11 @@ const FOLLOW_ADVICE = '--follow needs it empty, so empty it with FLUSHDB, or cho
 
 export class ImportRun {
   /** The counts of the import or dry run so far. They are also needed after a failure. */
-  readonly tally: Tally = new Tally((line) => this.note(line));
+  readonly tally: ImportTally = new ImportTally((line) => this.note(line));
   readonly #options: ImportOptions;
   #isImported = false;
   #filter: KeyFilter | undefined;
-  #line: LiveLine | undefined;
+  #line: LiveStatusLine | undefined;
 
   constructor(options: ImportOptions) {
     this.#options = options;
@@ -52,18 +52,18 @@ export class ImportRun {
   }
 
   /** Without a target, only the source is examined. */
-  async dryRun(source: Source, target: Target | undefined): Promise<Summary> {
+  async dryRun(source: ImportSource, target: ImportTarget | undefined): Promise<ImportSummary> {
     const { map, maxValueBytes, replace } = this.#options;
     const openDatabase = async (db: number): Promise<void> => {
       if (replace || target === undefined || (await target.countKeys(db, 1)) === 0) return;
       this.note(`note: database ${db} of the target has keys, so the import needs --replace or --map`);
     };
-    const filter = new KeyFilter({ ...IGNORING_SINK, openDatabase }, this.tally, map, maxValueBytes);
+    const filter = new KeyFilter({ ...DISCARDING_SINK, openDatabase }, this.tally, map, maxValueBytes);
     await this.#pass('reading', source, filter, this.tally);
     return this.tally.summary();
   }
 
-  async import(source: Source, target: Target): Promise<Summary> {
+  async import(source: ImportSource, target: ImportTarget): Promise<ImportSummary> {
     const { map, maxValueBytes, replace } = this.#options;
     const databases = new TargetDatabases(target, replace ? undefined : REPLACE_ADVICE);
     this.#filter = new KeyFilter(new KeyWriter(target, this.tally, databases, replace), this.tally, map, maxValueBytes);
@@ -73,7 +73,7 @@ export class ImportRun {
   }
 
   /** The counts are those of the snapshot. */
-  async follow(source: ServerSource, target: Target): Promise<Summary & { readonly changes: number }> {
+  async follow(source: ServerSource, target: ImportTarget): Promise<ImportSummary & { readonly changes: number }> {
     const { tally } = this;
     const { server } = source;
     const { map, maxValueBytes } = this.#options;
@@ -81,12 +81,12 @@ export class ImportRun {
     const writer = new KeyWriter(target, tally, databases, false);
     const filter = new KeyFilter(writer, tally, map, maxValueBytes);
     const link = new ReplicaLink(server);
-    const read: Source['read'] = (progress, stop) => link.snapshot(progress, true, stop);
+    const read: ImportSource['read'] = (progress, stop) => link.snapshot(progress, true, stop);
     this.#filter = filter;
     try {
       await this.#pass('importing', { databases: source.databases, read }, filter, tally);
       const snapshot = structuredClone(tally.summary());
-      const follower = new Follower(server, link, { target, map, databases, filter, writer, tally });
+      const follower = new SourceFollower(server, link, { target, map, databases, filter, writer, tally });
       this.#line = follower.line;
       const changes = await follower.run();
       this.#isImported = true;
@@ -98,9 +98,9 @@ export class ImportRun {
   }
 
   /** The result counts the keys that are equal. */
-  async verify(source: Source, target: Target): Promise<Summary> {
+  async verify(source: ImportSource, target: ImportTarget): Promise<ImportSummary> {
     const { map, maxValueBytes, replace } = this.#options;
-    const tally = new Tally((line) => this.note(line));
+    const tally = new ImportTally((line) => this.note(line));
     const verifier = new KeyVerifier(target, tally);
     await this.#pass('verifying', source, new KeyFilter(verifier, tally, map, maxValueBytes), tally);
     for (const [db, sourceCount] of replace ? [] : verifier.keyCounts) {
@@ -110,7 +110,7 @@ export class ImportRun {
     return tally.summary();
   }
 
-  async #pass(label: string, source: Source, filter: KeyFilter, tally: Tally): Promise<void> {
+  async #pass(label: string, source: ImportSource, filter: KeyFilter, tally: ImportTally): Promise<void> {
     const progress: ReadProgress = { doneBytes: 0, totalBytes: undefined };
     const line = showProgress(label, () => workOf(progress, source, filter.readCount, tally));
     this.#line = line;
@@ -130,7 +130,12 @@ export class ImportRun {
 }
 
 /** A server may send its snapshot without a size, so the total is estimated from the number of its keys. */
-function workOf({ doneBytes, totalBytes }: ReadProgress, source: Source, readCount: number, tally: Tally): WorkState {
+function workOf(
+  { doneBytes, totalBytes }: ReadProgress,
+  source: ImportSource,
+  readCount: number,
+  tally: ImportTally,
+): ProgressState {
   const expectedCount = source.databases.reduce((sum, { keyCount }) => sum + keyCount, 0);
   const canEstimate = readCount > 0 && readCount < expectedCount;
   return {

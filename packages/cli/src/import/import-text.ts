@@ -1,13 +1,13 @@
 /** Formats the result of `torc import`. */
-import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
-import type { Summary } from './tally.ts';
+import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
+import type { ImportSummary } from './tally.ts';
 
-export function summaryText(summary: Summary & { readonly changes?: number }, isDryRun: boolean): string {
+export function summaryText(summary: ImportSummary & { readonly changes?: number }, isDryRun: boolean): string {
   const { keys, bytes, types, libraries, expired, problemCount, changes } = summary;
   const rows = types.map((row) => ({
     DB: row.db,
     TYPE: row.type,
-    KEYS: figure(row.keys.toLocaleString('en')),
+    KEYS: numericCell(row.keys.toLocaleString('en')),
     SIZE: sizeCell(row.bytes),
   }));
   const parts = [
@@ -25,7 +25,7 @@ export function libraryTitle(code: Uint8Array): string {
   return `"${Buffer.from(code.subarray(0, 300)).toString().split('\n')[0]}"`;
 }
 
-export function verificationText({ keys, problemCount }: Summary): string {
+export function verificationText({ keys, problemCount }: ImportSummary): string {
   if (problemCount === 0) return `verified ${countText(keys, 'key')}: no differences\n`;
   return `verified ${countText(keys, 'key')}, and found ${countText(problemCount, 'difference')}, listed above\n`;
 }

@@ -5,8 +5,8 @@
 import type { ContentEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
-import type { ImportKey, KeySink, KeyType, Wait } from './key-sink.ts';
-import type { Tally } from './tally.ts';
+import type { ImportKey, KeySink, KeyType, OptionalPromise } from './key-sink.ts';
+import type { ImportTally } from './tally.ts';
 
 const MAX_KEY_BYTES = 64 * 1024;
 const SCORE_BYTES = 8;
@@ -17,7 +17,7 @@ export class KeyFilter {
   /** Whether the sink has received any key. */
   hasPassedKeys = false;
   readonly #sink: KeySink;
-  readonly #tally: Tally;
+  readonly #tally: ImportTally;
   readonly #databases: DatabaseMap;
   readonly #maxValueBytes: number;
   readonly #openDatabases = new Set<number>();
@@ -29,7 +29,7 @@ export class KeyFilter {
   #isSkipping = false;
   #hasContent = false;
 
-  constructor(sink: KeySink, tally: Tally, databases: DatabaseMap, maxValueBytes: number) {
+  constructor(sink: KeySink, tally: ImportTally, databases: DatabaseMap, maxValueBytes: number) {
     this.#sink = sink;
     this.#tally = tally;
     this.#databases = databases;
@@ -62,7 +62,7 @@ export class KeyFilter {
     }
   }
 
-  #accept(event: RdbEvent): Wait {
+  #accept(event: RdbEvent): OptionalPromise {
     switch (event.kind) {
       case 'header':
       case 'aux':
@@ -85,7 +85,7 @@ export class KeyFilter {
     }
   }
 
-  #library(code: Uint8Array): Wait {
+  #library(code: Uint8Array): OptionalPromise {
     const title = Buffer.from(code.subarray(0, code.indexOf(0x0a))).toString('latin1');
     if (this.#libraries.has(title)) return undefined;
     this.#libraries.add(title);
@@ -93,7 +93,7 @@ export class KeyFilter {
     return this.#sink.library(code);
   }
 
-  #key(event: RdbEvent & { readonly kind: 'string' | 'begin' }): Wait {
+  #key(event: RdbEvent & { readonly kind: 'string' | 'begin' }): OptionalPromise {
     const db = this.#databases.targetOf(event.key.db);
     const opening = this.#ensureOpen(db);
     if (opening !== undefined) return opening.then(() => this.#key(event));
@@ -112,7 +112,7 @@ export class KeyFilter {
     return this.#sink.string(key, event.value);
   }
 
-  #ensureOpen(db: number | undefined): Wait {
+  #ensureOpen(db: number | undefined): OptionalPromise {
     if (db === undefined || db >= DATABASE_COUNT || this.#openDatabases.has(db)) return undefined;
     this.#openDatabases.add(db);
     return this.#sink.openDatabase(db);
@@ -127,7 +127,7 @@ export class KeyFilter {
     return undefined;
   }
 
-  #content(key: ImportKey, whole: ContentEvent): Wait {
+  #content(key: ImportKey, whole: ContentEvent): OptionalPromise {
     const event = withoutExpiredFields(whole);
     if (event === undefined) return undefined;
     if (key.state === 'failed' || !this.#contentFits(key, event)) {
@@ -165,7 +165,7 @@ export class KeyFilter {
     return false;
   }
 
-  #end(): Wait {
+  #end(): OptionalPromise {
     const key = this.#open;
     this.#open = undefined;
     this.#isSkipping = false;
@@ -178,7 +178,7 @@ export class KeyFilter {
     return this.#sink.end(key);
   }
 
-  #skipped({ key, detail }: SkippedKey): Wait {
+  #skipped({ key, detail }: SkippedKey): OptionalPromise {
     const open = this.#open;
     if (open !== undefined) this.#tally.fail(open, `skipped: it has ${detail}`);
     else if (!this.#isSkipping) this.#report(key, `skipped: it has ${detail}`);

@@ -17,24 +17,24 @@ export interface ImportKey {
 }
 
 /** A promise is returned only when the caller must wait, because a promise for each key would be slow. */
-export type Wait = Promise<void> | undefined;
+export type OptionalPromise = Promise<void> | undefined;
 
 /** Each `begin` is followed by its `content`, and then by `end` or `abort`. */
 export interface KeySink {
   /** Precedes the first key of each database. */
   openDatabase(db: number): Promise<void>;
   library(code: Uint8Array): Promise<void>;
-  string(key: ImportKey, value: Uint8Array): Wait;
+  string(key: ImportKey, value: Uint8Array): OptionalPromise;
   begin(key: ImportKey): void;
-  content(key: ImportKey, event: ContentEvent): Wait;
-  end(key: ImportKey): Wait;
-  abort(key: ImportKey): Wait;
+  content(key: ImportKey, event: ContentEvent): OptionalPromise;
+  end(key: ImportKey): OptionalPromise;
+  abort(key: ImportKey): OptionalPromise;
   /** Resolves when everything so far has been processed. More keys may follow. */
   drain(): Promise<void>;
 }
 
 /** The sink of a dry run, which only counts. */
-export const IGNORING_SINK: KeySink = {
+export const DISCARDING_SINK: KeySink = {
   openDatabase: () => Promise.resolve(),
   library: () => Promise.resolve(),
   string: () => undefined,

@@ -6,11 +6,11 @@ import { entryIdText } from '@torc/rdb/entry-id';
 import type { CollectionType, ContentEvent, HashField, PendingEntry, StreamEntry } from '@torc/rdb/events';
 import type { Reply } from '@torc/wire/resp/reply';
 import { libraryTitle } from './import-text.ts';
-import type { ImportKey, KeySink, Wait } from './key-sink.ts';
-import type { Tally } from './tally.ts';
-import type { Word } from './target/command-buffer.ts';
-import { RequestPump } from './target/request-pump.ts';
-import type { Target } from './target/target.ts';
+import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
+import type { ImportTally } from './tally.ts';
+import type { CommandArgument } from './target/command-buffer.ts';
+import { RequestPipeline } from './target/request-pipeline.ts';
+import type { ImportTarget } from './target/target.ts';
 
 /** One read, and the test of its reply. */
 interface Probe {
@@ -36,23 +36,23 @@ const NO_EXPIRY = -1;
 const NO_KEY = -2;
 
 export class KeyVerifier implements KeySink {
-  readonly #target: Target;
-  readonly #tally: Tally;
-  readonly #pump: RequestPump<Probe>;
+  readonly #target: ImportTarget;
+  readonly #tally: ImportTally;
+  readonly #pipeline: RequestPipeline<Probe>;
   /** The number of source keys in each database, including keys that differ in the target. */
   readonly keyCounts: Map<number, number> = new Map();
   /** The state of the current collection. */
   #length = 0;
   #firstFieldExpiryMs = Number.POSITIVE_INFINITY;
-  #group: Word = '';
-  #consumer: Word = '';
+  #group: CommandArgument = '';
+  #consumer: CommandArgument = '';
   #chargedBytes = 0;
   #unchargedItems = 0;
 
-  constructor(target: Target, tally: Tally) {
+  constructor(target: ImportTarget, tally: ImportTally) {
     this.#target = target;
     this.#tally = tally;
-    this.#pump = new RequestPump(target, {
+    this.#pipeline = new RequestPipeline(target, {
       settle({ key, problem, matches }, reply, [error]) {
         if ((error === undefined && matches(reply)) || hasPassed(key.expiresAtMs)) return;
         const cause = error?.code === 'WRONGTYPE' ? `the target's key is not a ${key.type}` : error?.text;
@@ -71,7 +71,7 @@ export class KeyVerifier implements KeySink {
     this.#tally.report(undefined, `the library ${libraryTitle(code)} differs, or the target lacks it`);
   }
 
-  string(key: ImportKey, value: Uint8Array): Wait {
+  string(key: ImportKey, value: Uint8Array): OptionalPromise {
     this.begin(key);
     this.#probe(key, 'the value', ['GET', key.name], (reply) => isEqual(reply, value));
     return this.end(key);
@@ -91,11 +91,11 @@ export class KeyVerifier implements KeySink {
         return isSameExpiry(reply, key.expiresAtMs);
       },
     };
-    this.#pump.open(probe, key.db, key.name).command('PEXPIRETIME', key.name);
-    this.#pump.close();
+    this.#pipeline.open(probe, key.db, key.name).command('PEXPIRETIME', key.name);
+    this.#pipeline.close();
   }
 
-  content(key: ImportKey, event: ContentEvent): Wait {
+  content(key: ImportKey, event: ContentEvent): OptionalPromise {
     const { name } = key;
     this.#unchargedItems = itemCountOf(event);
     if (event.kind === 'elements') this.#elements(key, event.elements);
@@ -120,24 +120,24 @@ export class KeyVerifier implements KeySink {
         isEqual(propertyOf(group, 'last-delivered-id'), entryIdText(event.lastDeliveredId));
       this.#probe(key, 'a consumer group', ['XINFO', 'GROUPS', name], (reply) => itemsOf(reply).some(isThisGroup));
     }
-    return this.#pump.pace();
+    return this.#pipeline.pace();
   }
 
-  end(key: ImportKey): Wait {
+  end(key: ImportKey): OptionalPromise {
     if (key.type !== 'string') {
       const [length, expiryMs] = [this.#length, this.#firstFieldExpiryMs];
       const matches = (reply: Reply): boolean => reply === length || (Number(reply) < length && hasPassed(expiryMs));
       this.#probe(key, 'the number of elements', [LENGTH_COMMANDS[key.type], key.name], matches);
     }
-    return this.#pump.pace();
+    return this.#pipeline.pace();
   }
 
-  abort(): Wait {
-    return this.#pump.pace();
+  abort(): OptionalPromise {
+    return this.#pipeline.pace();
   }
 
   drain(): Promise<void> {
-    return this.#pump.drain();
+    return this.#pipeline.drain();
   }
 
   #elements(key: ImportKey, elements: readonly Uint8Array[]): void {
@@ -180,10 +180,15 @@ export class KeyVerifier implements KeySink {
     this.#probe(key, 'a pending entry', words, matches);
   }
 
-  #probe(key: ImportKey, problem: string, [name = '', ...args]: readonly Word[], matches: Probe['matches']): void {
-    this.#pump.open({ key, problem, matches }, key.db, key.name).command(name, ...args);
+  #probe(
+    key: ImportKey,
+    problem: string,
+    [name = '', ...args]: readonly CommandArgument[],
+    matches: Probe['matches'],
+  ): void {
+    this.#pipeline.open({ key, problem, matches }, key.db, key.name).command(name, ...args);
     // The content that was read since the last probe stays in memory until this one is answered.
-    this.#pump.close(key.sizeBytes - this.#chargedBytes + ITEM_BYTES * this.#unchargedItems);
+    this.#pipeline.close(key.sizeBytes - this.#chargedBytes + ITEM_BYTES * this.#unchargedItems);
     this.#unchargedItems = 0;
     this.#chargedBytes = key.sizeBytes;
   }
@@ -204,7 +209,7 @@ function itemCountOf(event: ContentEvent): number {
   }
 }
 
-type Expected = Word | readonly Expected[];
+type Expected = CommandArgument | readonly Expected[];
 
 function isEqual(reply: Reply | undefined, expected: Expected): boolean {
   if (typeof expected === 'string') return isEqual(reply, Buffer.from(expected));

@@ -2,7 +2,7 @@
  * Writes keys to the target with ordinary commands. A string is one SET. A collection is one transaction that starts
  * with DEL or, if it is large, a series of transactions, of which the last sets the expiry.
  *
- * A request whose outcome is unknown is sent again, so each must be safe to repeat (see `RequestPump`):
+ * A request whose outcome is unknown is sent again, so each must be safe to repeat (see `RequestPipeline`):
  * - Members and fields can be added twice.
  * - A part of a list first trims the list to the length that the earlier parts give it.
  * - A stream rejects entries and groups that it already has. It cannot take a part after a later one, so each part
@@ -12,11 +12,11 @@ import { entryIdText } from '@torc/rdb/entry-id';
 import type { ContentEvent, HashField, PendingEntry } from '@torc/rdb/events';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { libraryTitle } from './import-text.ts';
-import type { ImportKey, KeySink, Wait } from './key-sink.ts';
-import type { Tally } from './tally.ts';
-import type { CommandBuffer, Word } from './target/command-buffer.ts';
-import { RequestPump } from './target/request-pump.ts';
-import type { Target } from './target/target.ts';
+import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
+import type { ImportTally } from './tally.ts';
+import type { CommandBuffer, CommandArgument } from './target/command-buffer.ts';
+import { RequestPipeline } from './target/request-pipeline.ts';
+import type { ImportTarget } from './target/target.ts';
 import type { TargetDatabases } from './target/target-databases.ts';
 
 /** A transaction ends once it has this much. That keeps it far below the limit on the pages that it may change. */
@@ -34,29 +34,29 @@ interface Draft {
   partItems: number;
   isFirstPart: boolean;
   length: number;
-  group: Word;
-  consumer: Word;
+  group: CommandArgument;
+  consumer: CommandArgument;
 }
 
 export class KeyWriter implements KeySink {
-  readonly #target: Target;
-  readonly #tally: Tally;
+  readonly #target: ImportTarget;
+  readonly #tally: ImportTally;
   readonly #databases: TargetDatabases;
   readonly #replaces: boolean;
   /** The subject of a request is its key; a deletion has none. */
-  readonly #pump: RequestPump<ImportKey | undefined>;
+  readonly #pipeline: RequestPipeline<ImportKey | undefined>;
   #draft: Draft | undefined;
   /** Keys of which the target rejected a part. The other parts must be deleted. */
   readonly #rejected: ImportKey[] = [];
   readonly #withLostPending = new WeakSet<ImportKey>();
 
   /** `replaces` allows overwriting the target's function libraries. */
-  constructor(target: Target, tally: Tally, databases: TargetDatabases, replaces: boolean) {
+  constructor(target: ImportTarget, tally: ImportTally, databases: TargetDatabases, replaces: boolean) {
     this.#target = target;
     this.#tally = tally;
     this.#databases = databases;
     this.#replaces = replaces;
-    this.#pump = new RequestPump(target, { settle: this.#settle.bind(this) });
+    this.#pipeline = new RequestPipeline(target, { settle: this.#settle.bind(this) });
   }
 
   openDatabase(db: number): Promise<void> {
@@ -72,8 +72,8 @@ export class KeyWriter implements KeySink {
     this.#tally.report(undefined, `skipped the library ${libraryTitle(code)}: the target answered ${reply.text}`);
   }
 
-  string(key: ImportKey, value: Uint8Array): Wait {
-    const commands = this.#pump.open(key, key.db, key.name);
+  string(key: ImportKey, value: Uint8Array): OptionalPromise {
+    const commands = this.#pipeline.open(key, key.db, key.name);
     commands.begin('SET', key.expiresAtMs === undefined ? 2 : 4);
     commands.word(key.name);
     commands.word(value);
@@ -81,19 +81,19 @@ export class KeyWriter implements KeySink {
       commands.word('PXAT');
       commands.word(String(key.expiresAtMs));
     }
-    this.#pump.close();
+    this.#pipeline.close();
     return this.#betweenKeys();
   }
 
   begin(key: ImportKey): void {
-    const commands = this.#pump.open(key, key.db, key.name);
+    const commands = this.#pipeline.open(key, key.db, key.name);
     const partStart = commands.end;
     this.#draft = { commands, partStart, partItems: 0, isFirstPart: true, length: 0, group: '', consumer: '' };
     commands.command('MULTI');
     commands.command('DEL', key.name);
   }
 
-  content(key: ImportKey, event: ContentEvent): Wait {
+  content(key: ImportKey, event: ContentEvent): OptionalPromise {
     const draft = this.#draft as Draft;
     if (draft.partItems >= PART_ITEMS || draft.commands.end - draft.partStart >= PART_BYTES) {
       return this.#nextPart(key, draft).then(() => this.content(key, event));
@@ -102,19 +102,19 @@ export class KeyWriter implements KeySink {
     return undefined;
   }
 
-  end(key: ImportKey): Wait {
+  end(key: ImportKey): OptionalPromise {
     const { commands } = this.#draft as Draft;
     if (key.expiresAtMs !== undefined) commands.command('PEXPIREAT', key.name, String(key.expiresAtMs));
     this.#closePart(commands);
     return this.#betweenKeys();
   }
 
-  abort(key: ImportKey): Wait {
+  abort(key: ImportKey): OptionalPromise {
     const { commands, isFirstPart } = this.#draft as Draft;
     if (isFirstPart) {
       // A key of the same name in the target stays as it is.
       commands.command('DISCARD');
-      this.#pump.close();
+      this.#pipeline.close();
     } else {
       commands.command('DEL', key.name);
       this.#closePart(commands);
@@ -124,20 +124,20 @@ export class KeyWriter implements KeySink {
 
   /** Deletes a key of an open database. It must not be called within a collection. */
   delete(db: number, name: Uint8Array): void {
-    this.#pump.open(undefined, db, name).command('DEL', name);
-    this.#pump.close();
+    this.#pipeline.open(undefined, db, name).command('DEL', name);
+    this.#pipeline.close();
   }
 
   async drain(): Promise<void> {
-    await this.#pump.drain();
+    await this.#pipeline.drain();
     this.#deleteRejected();
-    await this.#pump.drain();
+    await this.#pipeline.drain();
   }
 
   async #nextPart(key: ImportKey, draft: Draft): Promise<void> {
     this.#closePart(draft.commands);
-    await (key.type === 'stream' ? this.#pump.drain() : this.#pump.pace());
-    draft.commands = this.#pump.open(key, key.db, key.name);
+    await (key.type === 'stream' ? this.#pipeline.drain() : this.#pipeline.pace());
+    draft.commands = this.#pipeline.open(key, key.db, key.name);
     draft.partStart = draft.commands.end;
     draft.partItems = 0;
     draft.isFirstPart = false;
@@ -147,12 +147,12 @@ export class KeyWriter implements KeySink {
 
   #closePart(commands: CommandBuffer): void {
     commands.command('EXEC');
-    this.#pump.close();
+    this.#pipeline.close();
   }
 
-  #betweenKeys(): Wait {
+  #betweenKeys(): OptionalPromise {
     if (this.#rejected.length > 0) this.#deleteRejected();
-    return this.#pump.pace();
+    return this.#pipeline.pace();
   }
 
   #deleteRejected(): void {

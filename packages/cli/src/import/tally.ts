@@ -1,47 +1,47 @@
 /** Counts the keys of one pass over the source, and names each problem. The fields of the summary are public. */
-import { type JsonBytes, jsonBytes, quoted } from '@torc/server/shown-bytes';
-import { safeText } from './import-error.ts';
+import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { stripControlCharacters } from './import-error.ts';
 import type { ImportKey, KeyType } from './key-sink.ts';
 
-export interface TypeCount {
+export interface KeyTypeCount {
   readonly db: number;
   readonly type: KeyType;
   keys: number;
   bytes: number;
 }
 
-export interface Problem {
+export interface ImportProblem {
   /** The database in the source, and the key. Both are absent if the problem does not concern one key. */
   readonly db?: number;
   readonly key?: JsonBytes;
   readonly problem: string;
 }
 
-export interface Summary {
+export interface ImportSummary {
   readonly keys: number;
   readonly bytes: number;
-  readonly types: readonly TypeCount[];
+  readonly types: readonly KeyTypeCount[];
   readonly libraries: number;
   /** Keys that had already expired. */
   readonly expired: number;
   readonly problemCount: number;
   /** The first problems. All of them are printed on standard error. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ImportProblem[];
 }
 
-export type NamedKey = Pick<ImportKey, 'sourceDb' | 'name'>;
+export type ReportedKey = Pick<ImportKey, 'sourceDb' | 'name'>;
 
 const MAX_LISTED_PROBLEMS = 1000;
 const MAX_LISTED_KEY_BYTES = 4096;
 
-export class Tally {
+export class ImportTally {
   keys = 0;
   libraries = 0;
   expired = 0;
   problemCount = 0;
   readonly #print: (line: string) => void;
-  readonly #counts: Partial<Record<KeyType, TypeCount>>[] = [];
-  readonly #problems: Problem[] = [];
+  readonly #counts: Partial<Record<KeyType, KeyTypeCount>>[] = [];
+  readonly #problems: ImportProblem[] = [];
 
   constructor(print: (line: string) => void) {
     this.#print = print;
@@ -62,17 +62,17 @@ export class Tally {
     this.report(key, problem);
   }
 
-  report(key: NamedKey | undefined, text: string): void {
-    const problem = safeText(text);
+  report(key: ReportedKey | undefined, text: string): void {
+    const problem = stripControlCharacters(text);
     const name = key?.name.subarray(0, MAX_LISTED_KEY_BYTES);
     const isKeyed = key !== undefined && name !== undefined;
     this.problemCount += 1;
-    this.#print(isKeyed ? `db ${key.sourceDb}, key ${quoted(name)}: ${problem}` : problem);
+    this.#print(isKeyed ? `db ${key.sourceDb}, key ${quoteBytes(name)}: ${problem}` : problem);
     if (this.#problems.length === MAX_LISTED_PROBLEMS) return;
-    this.#problems.push(isKeyed ? { db: key.sourceDb, key: jsonBytes(name), problem } : { problem });
+    this.#problems.push(isKeyed ? { db: key.sourceDb, key: toJsonBytes(name), problem } : { problem });
   }
 
-  summary(): Summary {
+  summary(): ImportSummary {
     const types = this.#counts.flatMap((byType) => Object.values(byType)).filter(({ keys }) => keys > 0);
     types.sort((a, b) => a.db - b.db || a.type.localeCompare(b.type));
     const bytes = types.reduce((sum, count) => sum + count.bytes, 0);

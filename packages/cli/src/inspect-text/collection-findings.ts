@@ -3,7 +3,7 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { checkStoredCollections } from '@torc/server/directory/check-stored-collections';
 import type { Finding } from '@torc/storage/inspect/findings';
-import { printable } from '@torc/server/shown-bytes';
+import { printableValue } from '@torc/server/bytes-text';
 
 /** Further problems of the same kind are only counted. */
 const MAX_LISTED = 100;
@@ -41,7 +41,7 @@ export interface CollectionFindings {
   readonly findings: readonly Finding[];
 }
 
-export const NO_COLLECTIONS: CollectionFindings = { collections: 0, pages: 0, findings: [] };
+export const NO_COLLECTION_FINDINGS: CollectionFindings = { collections: 0, pages: 0, findings: [] };
 
 export function collectionFindings(disk: Disk): CollectionFindings {
   try {
@@ -50,13 +50,13 @@ export function collectionFindings(disk: Disk): CollectionFindings {
     return { collections, pages, findings };
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return { ...NO_COLLECTIONS, findings: [{ ...UNCHECKED, path: '', detail: error.message }] };
+    return { ...NO_COLLECTION_FINDINGS, findings: [{ ...UNCHECKED, path: '', detail: error.message }] };
   }
 }
 
 function listed(advice: Advice, problems: readonly string[]): Finding[] {
   // A problem quotes its key with one character for each byte.
-  const details = problems.slice(0, MAX_LISTED).map((problem) => printable(Buffer.from(problem, 'latin1')));
+  const details = problems.slice(0, MAX_LISTED).map((problem) => printableValue(Buffer.from(problem, 'latin1')));
   if (problems.length > MAX_LISTED) details.push(`${problems.length - MAX_LISTED} more collections`);
   return details.map((detail) => ({ ...advice, path: '', detail }));
 }

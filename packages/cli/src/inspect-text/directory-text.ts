@@ -1,19 +1,19 @@
 /** Formats the report of `torc inspect` on a whole data directory. */
 import { keyText } from '@torc/storage/inspect/key-text';
-import type { PlacedTable } from '@torc/storage/manifest/edit';
+import type { ManifestTable } from '@torc/storage/manifest/edit';
 import type { DirectoryReport } from '@torc/storage/inspect/directory-report';
 import type { TableReport } from '@torc/storage/inspect/table-report';
-import { countText, figure, renderTable, sizeCell, sizeText, type TableRow } from '../table.ts';
-import { paint } from '../terminal.ts';
+import { countText, numericCell, renderTable, sizeCell, sizeText, type TableRow } from '../table.ts';
+import { colourText } from '../terminal.ts';
 import { logRow } from './log-text.ts';
-import { manifestHead } from './manifest-text.ts';
-import { codecsText, rateText } from './table-text.ts';
+import { manifestSummaryText } from './manifest-text.ts';
+import { codecsText, falsePositiveRateText } from './table-text.ts';
 
 export function directoryText(directory: string, report: DirectoryReport): string {
   const { manifest, logs, others, totals } = report;
   const parts = [
-    `${paint('bold', directory)}  ${countText(totals.files, 'file')}, ${sizeText(totals.bytes)}\n`,
-    manifest === undefined ? '' : manifestHead(manifest),
+    `${colourText('bold', directory)}  ${countText(totals.files, 'file')}, ${sizeText(totals.bytes)}\n`,
+    manifest === undefined ? '' : manifestSummaryText(manifest),
     renderTable(tableRows(report)),
     renderTable(logs.map(logRow)),
     renderTable(others.map(({ path, kind, bytes }) => ({ 'OTHER FILE': path, KIND: kind, SIZE: sizeCell(bytes) }))),
@@ -37,7 +37,7 @@ function tableRows({ manifest, tables, orphans }: DirectoryReport): TableRow[] {
   });
 }
 
-function tableRow(table: TableReport, placed: PlacedTable | undefined): TableRow {
+function tableRow(table: TableReport, placed: ManifestTable | undefined): TableRow {
   const { number, data, filter } = table;
   const meta = table.meta ?? placed?.meta;
   return {
@@ -47,8 +47,8 @@ function tableRow(table: TableReport, placed: PlacedTable | undefined): TableRow
     ENTRIES: meta?.entries,
     TOMBSTONES: meta?.tombstones,
     BLOCKS: meta?.blocks,
-    'BITS/KEY': filter && figure(filter.bitsPerKey.toFixed(1)),
-    'FALSE POSITIVES': filter && rateText(filter),
+    'BITS/KEY': filter && numericCell(filter.bitsPerKey.toFixed(1)),
+    'FALSE POSITIVES': filter && falsePositiveRateText(filter),
     INDEX: sizeCell(meta?.indexBytes),
     CODECS: data && codecsText(data),
     'FIRST KEY': meta && keyText(meta.firstKey),
@@ -57,7 +57,7 @@ function tableRow(table: TableReport, placed: PlacedTable | undefined): TableRow
   };
 }
 
-function stateOf({ problem, damaged }: TableReport, placed: PlacedTable | undefined): string {
+function stateOf({ problem, damaged }: TableReport, placed: ManifestTable | undefined): string {
   if (problem !== undefined) return problem;
   const words: string[] = [];
   if (placed === undefined) words.push('not in the manifest');

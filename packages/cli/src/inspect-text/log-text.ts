@@ -1,8 +1,8 @@
 /** Formats the report of `torc inspect` on a commit log segment. */
 import type { LogReport } from '@torc/storage/inspect/log-report';
 import { renderTable, sizeCell, type TableRow } from '../table.ts';
-import { paint } from '../terminal.ts';
-import { entriesText } from './shown.ts';
+import { colourText } from '../terminal.ts';
+import { entriesText } from './entries-text.ts';
 
 const ENDS: Readonly<Record<LogReport['end'], string>> = {
   closed: 'closed cleanly',
@@ -14,7 +14,7 @@ const ENDS: Readonly<Record<LogReport['end'], string>> = {
 
 export function logText(log: LogReport): string {
   const malformed = log.malformed.map(
-    ({ offset, detail }) => `${paint('red', 'malformed')} at byte ${offset}: ${detail}\n`,
+    ({ offset, detail }) => `${colourText('red', 'malformed')} at byte ${offset}: ${detail}\n`,
   );
   return renderTable([logRow(log)]) + malformed.join('') + entriesText(log.entries);
 }

@@ -2,50 +2,55 @@
 import type { ManifestContents, VersionEdit } from '@torc/storage/manifest/edit';
 import type { ManifestReport } from '@torc/storage/inspect/manifest-report';
 import {
-  STATE_ACTOR,
-  STATE_BOOT,
-  STATE_HEARD_STAMP,
-  STATE_KEPT_LOG,
+  STATE_ACTOR_ID,
+  STATE_BOOT_COUNT,
+  STATE_MAX_PEER_STAMP,
+  STATE_FIRST_RETAINED_SEGMENT,
   STATE_LAST_BACKUP_MS,
   STATE_LAYOUT_SWITCH,
   STATE_STAMP_CEILING,
   STATE_STORE_ID,
-  STATE_STRAY_KEYS,
-  STATE_USES_BOOT,
+  STATE_HAS_STRAY_KEYS,
+  STATE_DATABASE_USAGE_BOOT,
   STATE_WALL_MS,
-} from '@torc/storage/state-names';
+} from '@torc/storage/state-variable-ids';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
-import { paint } from '../terminal.ts';
+import { colourText } from '../terminal.ts';
 
 const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_STAMP_CEILING, 'stamp ceiling'],
-  [STATE_BOOT, 'boot'],
-  [STATE_ACTOR, 'actor'],
+  [STATE_BOOT_COUNT, 'boot'],
+  [STATE_ACTOR_ID, 'actor'],
   [STATE_WALL_MS, 'wall clock'],
-  [STATE_HEARD_STAMP, 'highest peer stamp'],
-  [STATE_KEPT_LOG, 'log kept from segment'],
-  [STATE_STRAY_KEYS, 'may have keys of an earlier layout'],
+  [STATE_MAX_PEER_STAMP, 'highest peer stamp'],
+  [STATE_FIRST_RETAINED_SEGMENT, 'log kept from segment'],
+  [STATE_HAS_STRAY_KEYS, 'may have keys of an earlier layout'],
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
   [STATE_STORE_ID, 'store id for backups'],
-  [STATE_USES_BOOT, 'uses recorded up to boot'],
+  [STATE_DATABASE_USAGE_BOOT, 'uses recorded up to boot'],
   [STATE_LAYOUT_SWITCH, 'last switch of a layout'],
 ]);
 
 export function manifestText(report: ManifestReport): string {
   const { reading } = report;
-  if (reading === undefined) return manifestHead(report);
+  if (reading === undefined) return manifestSummaryText(report);
   const rows = reading.entries.map(({ frame, offset, sizeBytes, syncedBytes, edit }) => {
     return { FRAME: frame, AT: offset, SIZE: sizeCell(sizeBytes), 'SYNCED TO': syncedBytes, CHANGES: editText(edit) };
   });
-  return `${manifestHead(report)}\n${renderTable(rows)}`;
+  return `${manifestSummaryText(report)}\n${renderTable(rows)}`;
 }
 
-export function manifestHead({ path, problem, reading, contents, misfit }: ManifestReport): string {
-  if (reading === undefined) return `${path}  ${paint('red', problem ?? 'it cannot be read')}\n`;
+export function manifestSummaryText({ path, problem, reading, contents, misfit }: ManifestReport): string {
+  if (reading === undefined) return `${path}  ${colourText('red', problem ?? 'it cannot be read')}\n`;
   const edits = countText(Math.max(0, reading.entries.length - 1), 'edit');
-  const ends = { closed: 'closed cleanly', whole: 'not closed', torn: 'torn tail', damaged: paint('red', 'damaged') };
+  const ends = {
+    closed: 'closed cleanly',
+    whole: 'not closed',
+    torn: 'torn tail',
+    damaged: colourText('red', 'damaged'),
+  };
   const lines = [`${path}  ${sizeText(reading.fileBytes)}, a snapshot and ${edits}, ${ends[reading.end]}`];
-  for (const wrong of [reading.damage?.message, misfit]) if (wrong !== undefined) lines.push(paint('red', wrong));
+  for (const wrong of [reading.damage?.message, misfit]) if (wrong !== undefined) lines.push(colourText('red', wrong));
   if (contents !== undefined) lines.push(...contentsLines(contents));
   return lines.map((line) => `${line}\n`).join('');
 }

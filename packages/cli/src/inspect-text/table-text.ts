@@ -1,16 +1,17 @@
 /** Formats the report of `torc inspect` on one table. */
 import { keyText } from '@torc/storage/inspect/key-text';
-import type { PlacedTable } from '@torc/storage/manifest/edit';
-import type { DataReport, TableReport } from '@torc/storage/inspect/table-report';
+import type { ManifestTable } from '@torc/storage/manifest/edit';
+import type { DataBlockReport, TableReport } from '@torc/storage/inspect/table-report';
 import { countText, renderTable, sizeText } from '../table.ts';
-import { paint } from '../terminal.ts';
-import { entriesText, rangesText } from './shown.ts';
+import { colourText } from '../terminal.ts';
+import { entriesText, keyRangesText } from './entries-text.ts';
 
 const CODECS = ['stored', 'LZ4', 'deflate'];
 
-export function tableText(report: TableReport, placed: PlacedTable | undefined): string {
+export function tableText(report: TableReport, placed: ManifestTable | undefined): string {
   const { path, meta, data, problem } = report;
-  if (meta === undefined || data === undefined) return `${path}: ${paint('red', problem ?? 'it cannot be read')}\n`;
+  if (meta === undefined || data === undefined)
+    return `${path}: ${colourText('red', problem ?? 'it cannot be read')}\n`;
   const rows: [string, string][] = [
     ['file', `${path}, ${sizeText(meta.fileBytes)}`],
     ['place', placeText(placed)],
@@ -34,16 +35,16 @@ export function tableText(report: TableReport, placed: PlacedTable | undefined):
   return facts + damageText(report) + entriesText(report.entries);
 }
 
-function placeText(placed: PlacedTable | undefined): string {
+function placeText(placed: ManifestTable | undefined): string {
   if (placed === undefined) return 'not in the manifest';
   return placed.rank === 0 ? 'in the bottom run' : `in run ${placed.rank}`;
 }
 
-function placeRows(placed: PlacedTable | undefined): [string, string][] {
+function placeRows(placed: ManifestTable | undefined): [string, string][] {
   if (placed === undefined) return [];
   const rows: [string, string][] = [];
-  if (placed.holes.length > 0) rows.push(['holes', rangesText(placed.holes)]);
-  if (placed.damaged.length > 0) rows.push(['damaged', rangesText(placed.damaged)]);
+  if (placed.holes.length > 0) rows.push(['holes', keyRangesText(placed.holes)]);
+  if (placed.damaged.length > 0) rows.push(['damaged', keyRangesText(placed.damaged)]);
   return rows;
 }
 
@@ -56,7 +57,7 @@ function expiryText(lowMs: number, highMs: number): string {
  * Formats each codec's share of the blocks and its compression ratio, for example "LZ4 97 % (0.41 of the size), stored
  * 3 %". "Stored" means uncompressed.
  */
-export function codecsText({ codecs, blocks }: DataReport): string {
+export function codecsText({ codecs, blocks }: DataBlockReport): string {
   if (blocks === 0) return '-';
   return codecs
     .toSorted((a, b) => b.blocks - a.blocks)
@@ -72,11 +73,11 @@ function filterText({ filter, meta }: TableReport): string {
   if (filter === undefined) return (meta?.filterBytes ?? 0) === 0 ? 'none' : 'it cannot be read';
   const { bitsPerKey, probes, passed, asked } = filter;
   const size = `${sizeText(filter.storedBytes)}, ${bitsPerKey.toFixed(1)} bits per key, ${probes} probes`;
-  return `${size}; ${passed} false positives for ${asked} absent keys: ${rateText(filter)}`;
+  return `${size}; ${passed} false positives for ${asked} absent keys: ${falsePositiveRateText(filter)}`;
 }
 
 /** Formats a Bloom filter's measured and theoretical false-positive rates. */
-export function rateText({ rate, theory }: { readonly rate: number; readonly theory: number }): string {
+export function falsePositiveRateText({ rate, theory }: { readonly rate: number; readonly theory: number }): string {
   return `${(rate * 100).toFixed(2)} % (theory ${(theory * 100).toFixed(2)} %)`;
 }
 
@@ -88,8 +89,8 @@ function damageText({ damaged }: TableReport): string {
   if (damaged.length === 0) return '';
   const rows = damaged.map(({ offset, range, detail }) => ({
     'DAMAGED AT': offset,
-    KEYS: rangesText([range]),
+    KEYS: keyRangesText([range]),
     PROBLEM: detail,
   }));
-  return `\n${paint('red', renderTable(rows))}`;
+  return `\n${colourText('red', renderTable(rows))}`;
 }

@@ -14,16 +14,16 @@ import { LineSplitter } from './lines.ts';
 import {
   arrayOf,
   bytesOf,
-  counterOf,
+  bigintOf,
   entryIdOf,
   expiryOf,
-  flagOf,
-  invalid,
+  booleanOf,
+  invalidValueError,
   isObject,
   type JsonObject,
   objectOf,
   scoreOf,
-  wholeOf,
+  nonNegativeIntegerOf,
 } from './values.ts';
 
 const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream', 'library'] as const;
@@ -75,7 +75,7 @@ export class JsonLinesDecoder {
 
   *#record(record: JsonObject): Generator<RdbEvent> {
     const type = TYPES.find((name) => name === (record['type'] ?? 'string'));
-    if (type === undefined) throw invalid(record['type'], '"type"', `one of ${TYPES.join(', ')}`);
+    if (type === undefined) throw invalidValueError(record['type'], '"type"', `one of ${TYPES.join(', ')}`);
     if (this.#open !== undefined && (type !== this.#open.type || !isSameKey(keyOf(record), this.#open.key))) {
       throw new CodecError('the previous record has "more": true, but this one has another key or type');
     }
@@ -89,11 +89,11 @@ export class JsonLinesDecoder {
 
   *#collection(record: JsonObject, type: CollectionType): Generator<RdbEvent> {
     objectOf(record, 'the record', type === 'stream' ? STREAM_PROPERTIES : COLLECTION_PROPERTIES);
-    const isLast = !flagOf(record['more'], '"more"');
+    const isLast = !booleanOf(record['more'], '"more"');
     const open = this.#open ?? { key: keyOf(record), type, stage: 0, lastId: ZERO_ENTRY_ID, entryCount: 0n };
     if (this.#open === undefined) yield { kind: 'begin', key: open.key, type };
     this.#open = isLast ? undefined : open;
-    if (flagOf(record['incomplete'], '"incomplete"')) {
+    if (booleanOf(record['incomplete'], '"incomplete"')) {
       this.#open = undefined;
       const detail = 'a value whose export is incomplete';
       yield { kind: 'skipped', key: open.key, reason: 'too-large', detail };
@@ -123,7 +123,7 @@ function parsed(text: string): JsonObject {
 }
 
 function keyOf(record: JsonObject): RdbKey {
-  const db = wholeOf(record['db'] ?? 0, '"db"');
+  const db = nonNegativeIntegerOf(record['db'] ?? 0, '"db"');
   return { db, name: bytesOf(record['key'], '"key"'), expiresAtMs: expiryOf(record['expiresAtMs']) };
 }
 
@@ -177,14 +177,18 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
       kind: 'group',
       name: bytesOf(name, "a group's name"),
       lastDeliveredId: entryIdOf(lastDeliveredId, '"lastDeliveredId"'),
-      entriesRead: entriesRead === undefined ? undefined : counterOf(entriesRead, '"entriesRead"'),
+      entriesRead: entriesRead === undefined ? undefined : bigintOf(entriesRead, '"entriesRead"'),
     };
   }
   if (consumer !== undefined) {
     if (open.stage < STAGE.group) throw new CodecError('a "consumer" must follow its "group"');
     const { name, seenAtMs = 0 } = objectOf(consumer, '"consumer"', ['name', 'seenAtMs']);
     open.stage = STAGE.consumer;
-    yield { kind: 'consumer', name: bytesOf(name, "a consumer's name"), seenAtMs: wholeOf(seenAtMs, '"seenAtMs"') };
+    yield {
+      kind: 'consumer',
+      name: bytesOf(name, "a consumer's name"),
+      seenAtMs: nonNegativeIntegerOf(seenAtMs, '"seenAtMs"'),
+    };
   }
   if (pending !== undefined) {
     if (open.stage < STAGE.consumer) throw new CodecError('"pending" must follow its "consumer"');
@@ -218,7 +222,7 @@ function stateOf(value: unknown, { lastId, entryCount }: OpenKey): ContentEvent 
     kind: 'stream-state',
     lastId: entryIdOf(state['lastId'], '"lastId"'),
     maxDeletedId: entryIdOf(state['maxDeletedId'], '"maxDeletedId"'),
-    entriesAdded: counterOf(state['entriesAdded'], '"entriesAdded"'),
+    entriesAdded: bigintOf(state['entriesAdded'], '"entriesAdded"'),
   };
 }
 
@@ -226,8 +230,8 @@ function pendingOf(value: unknown): PendingEntry {
   const { id, deliveredAtMs, deliveries } = objectOf(value, 'a pending entry', ['id', 'deliveredAtMs', 'deliveries']);
   return {
     id: entryIdOf(id, '"id"'),
-    deliveredAtMs: wholeOf(deliveredAtMs, '"deliveredAtMs"'),
-    deliveries: counterOf(deliveries, '"deliveries"'),
+    deliveredAtMs: nonNegativeIntegerOf(deliveredAtMs, '"deliveredAtMs"'),
+    deliveries: bigintOf(deliveries, '"deliveries"'),
   };
 }
 

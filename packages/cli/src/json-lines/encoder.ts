@@ -4,7 +4,7 @@
  */
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { ContentEvent, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
-import { type JsonBytes, jsonBytes } from '@torc/server/shown-bytes';
+import { type JsonBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 const LONG_VALUE_BYTES = 1024 * 1024;
 
@@ -53,7 +53,7 @@ function lineOf(record: object): string {
 }
 
 function headOf({ db, name, expiresAtMs }: RdbKey, type: string): object {
-  return { db, key: jsonBytes(name), type, expiresAtMs };
+  return { db, key: toJsonBytes(name), type, expiresAtMs };
 }
 
 function contentOf(event: ContentEvent): object {
@@ -101,7 +101,7 @@ function pairOf(field: Uint8Array, value: Uint8Array): object {
 function valueOf(bytes: Uint8Array): JsonBytes {
   // JSON needs six characters for a control character, so a large bitmap would exceed the reader's limit on a line.
   const isBinary = bytes.length > LONG_VALUE_BYTES && bytes.some((byte) => byte < 0x08 || (byte > 0x0d && byte < 0x20));
-  return isBinary ? { hex: Buffer.from(bytes).toString('hex') } : jsonBytes(bytes);
+  return isBinary ? { hex: Buffer.from(bytes).toString('hex') } : toJsonBytes(bytes);
 }
 
 function scoreOf(score: number): number | string {

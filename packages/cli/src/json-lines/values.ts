@@ -1,7 +1,7 @@
 /** Validates the values in a parsed JSON line. Each function throws a `CodecError` that names the property. */
 import { CodecError } from '@torc/base/errors';
 import type { EntryId } from '@torc/rdb/events';
-import { quoted } from '@torc/server/shown-bytes';
+import { quoteBytes } from '@torc/server/bytes-text';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -13,15 +13,15 @@ export function isObject(value: unknown): value is JsonObject {
 
 /** Rejects unknown properties, because a misspelled expiry would otherwise be lost silently. */
 export function objectOf(value: unknown, name: string, properties: readonly string[]): JsonObject {
-  if (!isObject(value)) throw invalid(value, name, 'an object');
+  if (!isObject(value)) throw invalidValueError(value, name, 'an object');
   const unknown = Object.keys(value).find((property) => !properties.includes(property));
   if (unknown === undefined) return value;
-  const shown = quoted(Buffer.from(unknown.slice(0, 40)));
+  const shown = quoteBytes(Buffer.from(unknown.slice(0, 40)));
   throw new CodecError(`${name} has the unknown property ${shown}; it may have ${properties.join(', ')}`);
 }
 
 export function arrayOf(value: unknown, name: string): readonly unknown[] {
-  if (!Array.isArray(value)) throw invalid(value, name, 'an array');
+  if (!Array.isArray(value)) throw invalidValueError(value, name, 'an array');
   return value;
 }
 
@@ -29,25 +29,25 @@ export function bytesOf(value: unknown, name: string): Uint8Array {
   if (typeof value === 'string' && !/\p{Cs}/u.test(value)) return Buffer.from(value, 'utf8');
   const hex = isObject(value) && Object.keys(value).length === 1 ? value['hex'] : undefined;
   if (typeof hex === 'string' && hex.length % 2 === 0 && !/[^\da-f]/i.test(hex)) return Buffer.from(hex, 'hex');
-  throw invalid(value, name, 'a string of valid Unicode, or bytes such as {"hex": "00ff"}');
+  throw invalidValueError(value, name, 'a string of valid Unicode, or bytes such as {"hex": "00ff"}');
 }
 
-export function wholeOf(value: unknown, name: string): number {
+export function nonNegativeIntegerOf(value: unknown, name: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw invalid(value, name, 'a non-negative integer');
+  throw invalidValueError(value, name, 'a non-negative integer');
 }
 
-export function flagOf(value: unknown, name: string): boolean {
+export function booleanOf(value: unknown, name: string): boolean {
   if (value === undefined || typeof value === 'boolean') return value === true;
-  throw invalid(value, name, 'true or false');
+  throw invalidValueError(value, name, 'true or false');
 }
 
 export function expiryOf(value: unknown): number | undefined {
-  return value === undefined || value === null ? undefined : wholeOf(value, '"expiresAtMs"');
+  return value === undefined || value === null ? undefined : nonNegativeIntegerOf(value, '"expiresAtMs"');
 }
 
-export function counterOf(value: unknown, name: string): bigint {
-  return BigInt(typeof value === 'string' && /^\d{1,19}$/.test(value) ? value : wholeOf(value, name));
+export function bigintOf(value: unknown, name: string): bigint {
+  return BigInt(typeof value === 'string' && /^\d{1,19}$/.test(value) ? value : nonNegativeIntegerOf(value, name));
 }
 
 export function scoreOf(value: unknown): number {
@@ -55,16 +55,16 @@ export function scoreOf(value: unknown): number {
   if (value === 'inf' || value === '+inf') return Number.POSITIVE_INFINITY;
   if (value === '-inf') return Number.NEGATIVE_INFINITY;
   if (typeof value === 'string' && /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(value)) return Number(value);
-  throw invalid(value, 'a score', 'a number, "inf" or "-inf"');
+  throw invalidValueError(value, 'a score', 'a number, "inf" or "-inf"');
 }
 
 export function entryIdOf(value: unknown, name: string): EntryId {
   const parts = typeof value === 'string' && /^\d{1,20}-\d{1,20}$/.test(value) ? value.split('-') : [];
   const [ms, sequence] = parts.map(BigInt);
   if (ms !== undefined && sequence !== undefined && ms <= MAX_U64 && sequence <= MAX_U64) return { ms, sequence };
-  throw invalid(value, name, 'a stream ID such as "1700000000000-0"');
+  throw invalidValueError(value, name, 'a stream ID such as "1700000000000-0"');
 }
 
-export function invalid(value: unknown, name: string, expected: string): CodecError {
+export function invalidValueError(value: unknown, name: string, expected: string): CodecError {
   return new CodecError(value === undefined ? `${name} is missing` : `${name} must be ${expected}`);
 }

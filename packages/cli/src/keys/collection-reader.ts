@@ -1,23 +1,23 @@
 /** Reads a collection of any size for `torc get`, a page at a time. The pages are not one snapshot. */
 import { TorcError } from '@torc/client/api/errors';
-import { type JsonBytes, jsonBytes } from '@torc/server/shown-bytes';
+import { type JsonBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 type Words = readonly (Uint8Array | string | number)[];
 
 /** Sends a command, and returns its reply in the form of RESP2. */
-export type Send = (words: Words) => Promise<unknown>;
+export type SendCommand = (words: Words) => Promise<unknown>;
 
 /** The parts of an element: a member, a field with its value, a member with its score, or an ID with an entry. */
-export type Element = readonly Uint8Array[];
+export type CollectionElement = readonly Uint8Array[];
 
-export type Pages = AsyncGenerator<readonly Element[]>;
+export type ElementPages = AsyncGenerator<readonly CollectionElement[]>;
 
 export interface CollectionReader {
   readonly lengthCommand: string;
   /** The name of one element, and of several. */
   readonly nouns: readonly [string, string];
-  pages(send: Send, key: Uint8Array): Pages;
-  json(element: Element): unknown;
+  pages(send: SendCommand, key: Uint8Array): ElementPages;
+  json(element: CollectionElement): unknown;
 }
 
 const PAGE_ELEMENTS = 1024;
@@ -35,20 +35,20 @@ export const COLLECTION_READERS: Readonly<Record<string, CollectionReader>> = {
     lengthCommand: 'LLEN',
     nouns: ['element', 'elements'],
     pages: (send, key) => byRank(send, (first, last) => ['LRANGE', key, first, last], 1),
-    json: (element) => element.map(jsonBytes)[0],
+    json: (element) => element.map(toJsonBytes)[0],
   },
   set: {
     lengthCommand: 'SCARD',
     nouns: ['member', 'members'],
     pages: (send, key) => byCursor(send, 'SSCAN', key, 1),
-    json: (element) => element.map(jsonBytes)[0],
+    json: (element) => element.map(toJsonBytes)[0],
   },
   zset: {
     lengthCommand: 'ZCARD',
     nouns: ['member', 'members'],
     pages: (send, key) => byRank(send, (first, last) => ['ZRANGE', key, first, last, 'WITHSCORES'], 2),
     json(element) {
-      const [member, score] = element.map(jsonBytes);
+      const [member, score] = element.map(toJsonBytes);
       return { member, score };
     },
   },
@@ -57,18 +57,18 @@ export const COLLECTION_READERS: Readonly<Record<string, CollectionReader>> = {
     nouns: ['entry', 'entries'],
     pages: byId,
     json: (element) => ({
-      id: element.slice(0, 1).map(jsonBytes)[0],
+      id: element.slice(0, 1).map(toJsonBytes)[0],
       fields: runsOf(element.slice(1), 2).map(pairJson),
     }),
   },
 };
 
-function pairJson(pair: Element): Record<'field' | 'value', JsonBytes | undefined> {
-  const [field, value] = pair.map(jsonBytes);
+function pairJson(pair: CollectionElement): Record<'field' | 'value', JsonBytes | undefined> {
+  const [field, value] = pair.map(toJsonBytes);
   return { field, value };
 }
 
-async function* byCursor(send: Send, command: string, key: Uint8Array, width: number): Pages {
+async function* byCursor(send: SendCommand, command: string, key: Uint8Array, width: number): ElementPages {
   const pager = new Pager(send);
   let cursor = '0';
   do {
@@ -79,7 +79,11 @@ async function* byCursor(send: Send, command: string, key: Uint8Array, width: nu
   } while (cursor !== '0');
 }
 
-async function* byRank(send: Send, command: (first: number, last: number) => Words, width: number): Pages {
+async function* byRank(
+  send: SendCommand,
+  command: (first: number, last: number) => Words,
+  width: number,
+): ElementPages {
   const pager = new Pager(send);
   for (let done = 0; ; ) {
     const first = done;
@@ -90,7 +94,7 @@ async function* byRank(send: Send, command: (first: number, last: number) => Wor
   }
 }
 
-async function* byId(send: Send, key: Uint8Array): Pages {
+async function* byId(send: SendCommand, key: Uint8Array): ElementPages {
   const pager = new Pager(send);
   for (let start = '-'; start !== `(${MAX_STREAM_ID}`; ) {
     const from = start;
@@ -113,9 +117,9 @@ async function* byId(send: Send, key: Uint8Array): Pages {
 class Pager {
   /** The number of elements that the latest page was asked for. */
   count = PAGE_ELEMENTS;
-  readonly #send: Send;
+  readonly #send: SendCommand;
 
-  constructor(send: Send) {
+  constructor(send: SendCommand) {
     this.#send = send;
   }
 
@@ -132,6 +136,6 @@ class Pager {
   }
 }
 
-function runsOf(parts: readonly Uint8Array[], width: number): Element[] {
+function runsOf(parts: readonly Uint8Array[], width: number): CollectionElement[] {
   return Array.from({ length: parts.length / width }, (_, at) => parts.slice(at * width, (at + 1) * width));
 }

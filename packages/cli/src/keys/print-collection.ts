@@ -1,10 +1,10 @@
 /** Prints a collection for `torc get` while it is being read, so that it need not fit into memory. */
 import { once } from 'node:events';
 import process from 'node:process';
-import { cellText, quoted } from '@torc/server/shown-bytes';
-import type { CollectionReader, Pages, Send } from './collection-reader.ts';
+import { formatCell, quoteBytes } from '@torc/server/bytes-text';
+import type { CollectionReader, ElementPages, SendCommand } from './collection-reader.ts';
 
-export interface PrintedCollection {
+export interface PrintCollectionOptions {
   readonly key: Uint8Array;
   readonly type: string;
   readonly reader: CollectionReader;
@@ -14,14 +14,14 @@ export interface PrintedCollection {
   readonly jsonFields: object | undefined;
 }
 
-export async function printCollection(send: Send, collection: PrintedCollection): Promise<void> {
+export async function printCollection(send: SendCommand, collection: PrintCollectionOptions): Promise<void> {
   const { key, type, reader, limit, jsonFields } = collection;
   const length = Number(await send([reader.lengthCommand, key]));
   if (jsonFields === undefined) {
     const noun = reader.nouns[length === 1 ? 0 : 1];
-    if (process.stdout.isTTY) process.stderr.write(`torc: ${quoted(key)} is a ${type} with ${length} ${noun}\n`);
+    if (process.stdout.isTTY) process.stderr.write(`torc: ${quoteBytes(key)} is a ${type} with ${length} ${noun}\n`);
     for await (const page of limited(reader.pages(send, key), limit)) {
-      await write(page.map((element) => `${element.map(cellText).join('\t')}\n`).join(''));
+      await write(page.map((element) => `${element.map(formatCell).join('\t')}\n`).join(''));
     }
     return;
   }
@@ -36,7 +36,7 @@ export async function printCollection(send: Send, collection: PrintedCollection)
 }
 
 /** Yields pages that are not empty, with at most `limit` elements in all. */
-async function* limited(pages: Pages, limit: number): Pages {
+async function* limited(pages: ElementPages, limit: number): ElementPages {
   let left = limit;
   for await (const page of pages) {
     if (page.length > 0) yield page.slice(0, left);

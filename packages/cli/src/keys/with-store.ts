@@ -7,14 +7,14 @@ import { ConnectionLost } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { InvalidArgumentError } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { lostError, refusedBy, silentError, type Asked } from '../ask-node.ts';
-import { NOT_ASKED } from '../flags/node-flags.ts';
+import { connectionLostError, refusalError, noResponseError, type NodeEndpoint } from '../ask-node.ts';
+import { EXIT_UNREACHABLE } from '../flags/node-flags.ts';
 import { setExitCode } from '../exit.ts';
-import { MACHINE } from '../machine.ts';
+import { CLIENT_PLATFORM } from '../client-platform.ts';
 
-export const FAILED = 1;
+export const EXIT_FAILED = 1;
 
-const NEXT: Partial<Readonly<Record<TorcErrorCode, string>>> = {
+const ERROR_ADVICE: Partial<Readonly<Record<TorcErrorCode, string>>> = {
   unavailable: 'check torc status for nodes that are down, or use a lower --level so that fewer replicas are needed',
   'level-impossible': 'use a lower --level',
   'timed-out': 'try again, or check the nodes with torc status',
@@ -26,25 +26,25 @@ const NEXT: Partial<Readonly<Record<TorcErrorCode, string>>> = {
 
 /** Connects to a node and, if it is a member, to its ring. Rejects with an `AskError` on failure. */
 export async function connectTo(
-  { host, port, db = 0, credentials }: Asked,
+  { host, port, db = 0, credentials }: NodeEndpoint,
   options: Omit<ConnectOptions, 'nodes' | 'bucket'> = {},
 ): Promise<Store> {
   const address = addressOf(host, port);
   try {
-    return await connectWith(MACHINE, { ...options, ...credentials, nodes: [address], bucket: db });
+    return await connectWith(CLIENT_PLATFORM, { ...options, ...credentials, nodes: [address], bucket: db });
   } catch (error) {
     if (!(error instanceof TorcError)) throw error;
-    if (error.cause instanceof ConnectionLost) throw lostError(address, error.cause, credentials);
+    if (error.cause instanceof ConnectionLost) throw connectionLostError(address, error.cause, credentials);
     const cause = error.cause instanceof Error ? error.cause : error;
     const isSilent = cause instanceof TorcError && cause.code === 'timed-out';
-    throw isSilent ? silentError(address, 'in time') : refusedBy(address, cause.message);
+    throw isSilent ? noResponseError(address, 'in time') : refusalError(address, cause.message);
   }
 }
 
 /** Runs `work`, which returns the exit code, and closes the connection afterwards. */
-export async function withStore(asked: Asked, work: (store: Store) => Promise<number>): Promise<void> {
+export async function withStore(endpoint: NodeEndpoint, work: (store: Store) => Promise<number>): Promise<void> {
   await reportErrors(async () => {
-    const store = await connectTo(asked);
+    const store = await connectTo(endpoint);
     try {
       return await work(store);
     } finally {
@@ -63,7 +63,7 @@ export async function reportErrors(work: () => Promise<number>): Promise<void> {
     const isKnown = error instanceof AskError || error instanceof TorcError || error instanceof InvalidArgumentError;
     if (!isKnown) throw error;
     process.stderr.write(`torc: ${error instanceof AskError ? error.line : errorLine(error)}\n`);
-    setExitCode(error instanceof TorcError ? FAILED : NOT_ASKED);
+    setExitCode(error instanceof TorcError ? EXIT_FAILED : EXIT_UNREACHABLE);
   }
 }
 
@@ -73,6 +73,6 @@ export function errorLine(error: Error): string {
     const id = error.id === undefined ? '' : ` (id ${error.id})`;
     return `${error.message}${id}: read the key before you write it again, to see whether the write was applied`;
   }
-  const next = NEXT[error.code];
+  const next = ERROR_ADVICE[error.code];
   return next === undefined ? error.message : `${error.message}: ${next}`;
 }

@@ -3,11 +3,11 @@
  * handoff).
  */
 import { AskError } from '@torc/server/net/ask-server';
-import type { ClusterView, Ring } from '@torc/server/health/cluster-view';
+import type { ClusterView, ReportedRing } from '@torc/server/health/cluster-view';
 import { durationText } from '@torc/base/quantity-text';
-import { countText, figure, renderTable, sizeCell } from '../table.ts';
+import { countText, numericCell, renderTable, sizeCell } from '../table.ts';
 
-type Waiting = NonNullable<Ring['hints']>[number];
+type Waiting = NonNullable<ReportedRing['hints']>[number];
 
 export interface HintList {
   readonly hints: readonly (Waiting & { readonly holder: string })[];
@@ -33,7 +33,7 @@ export function hintsText({ hints, unknown }: HintList): string {
     PARTITIONS: partitions,
     HINTS: count,
     BYTES: sizeCell(bytes),
-    OLDEST: figure(durationText(oldestMs / 1000)),
+    OLDEST: numericCell(durationText(oldestMs / 1000)),
   }));
   const none = unknown.length === 0 ? 'No member holds a hint.\n' : 'No hints are listed.\n';
   const notes = unknown.map(({ holder, why, lastCount }) => {

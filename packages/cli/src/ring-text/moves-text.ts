@@ -1,13 +1,13 @@
 /** Notes for `torc status` and `torc ring` on replicas that are being moved or are temporarily held by other nodes. */
-import type { Ring } from '@torc/server/health/cluster-view';
+import type { ReportedRing } from '@torc/server/health/cluster-view';
 import { countText } from '../table.ts';
-import { paint } from '../terminal.ts';
+import { colourText } from '../terminal.ts';
 
 /**
  * Returns one line for each member whose replicas are temporarily held by other nodes, and one for the moves in
  * progress.
  */
-export function moveNotes({ members, moves }: Pick<Ring, 'members' | 'moves'>): string {
+export function replicaMoveNotes({ members, moves }: Pick<ReportedRing, 'members' | 'moves'>): string {
   if (moves === undefined) return '';
   const displaced = Object.entries(moves.displaced).map(([name, count]) => {
     const isUp = members.some((member) => member.node === name && member.isUp);
@@ -17,5 +17,5 @@ export function moveNotes({ members, moves }: Pick<Ring, 'members' | 'moves'>): 
     return `other nodes temporarily hold ${countText(count, 'replica')} of ${name}: ${until}`;
   });
   const underWay = moves.underWay > 0 ? [`${countText(moves.underWay, 'replica')} being moved`] : [];
-  return [...displaced, ...underWay].map((text) => `${paint('yellow', 'note:')} ${text}\n`).join('');
+  return [...displaced, ...underWay].map((text) => `${colourText('yellow', 'note:')} ${text}\n`).join('');
 }

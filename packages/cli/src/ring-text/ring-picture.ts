@@ -3,7 +3,7 @@
  * first member listed for the partition at that position. Lower case means that the replica is rebuilding or its node
  * is down.
  */
-import type { Ring } from '@torc/server/health/cluster-view';
+import type { ReportedRing } from '@torc/server/health/cluster-view';
 
 /** Radius of the circle in characters. A character is about twice as high as it is wide. */
 const RADIUS_ROWS = 9;
@@ -12,14 +12,18 @@ const POINTS = 64;
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
 /** Maps each member's numeric id to its letter in the picture. Members after the 26th get `?`. */
-export function lettersOf({ members }: Ring): ReadonlyMap<number, string> {
+export function memberLettersOf({ members }: ReportedRing): ReadonlyMap<number, string> {
   return new Map(members.map(({ actor }, at) => [actor, LETTERS[at] ?? '?']));
 }
 
 /** Returns the lines of the picture, without trailing spaces. `within` is printed in the centre. */
-export function ringPicture(ring: Ring, actors: readonly (readonly number[])[], within: readonly string[]): string[] {
+export function drawRing(
+  ring: ReportedRing,
+  actors: readonly (readonly number[])[],
+  within: readonly string[],
+): string[] {
   const grid = Array.from({ length: RADIUS_ROWS * 2 + 1 }, () => Array<string>(RADIUS_COLUMNS * 2 + 1).fill(' '));
-  const letters = lettersOf(ring);
+  const letters = memberLettersOf(ring);
   const down = new Set(ring.members.filter(({ isUp }) => !isUp).map(({ actor }) => actor));
   for (let point = 0; point < POINTS; point += 1) {
     const angle = (point / POINTS) * 2 * Math.PI;

@@ -3,17 +3,17 @@
  * rack. The table shows how each member's replica count compares with its fair share.
  */
 import { UNSHARDED_CLASS } from '@torc/server/status';
-import type { Ring } from '@torc/server/health/cluster-view';
-import { figure, renderTable } from '../table.ts';
-import { paint } from '../terminal.ts';
-import { moveNotes } from './moves-text.ts';
-import { lettersOf, ringPicture } from './ring-picture.ts';
+import type { ReportedRing } from '@torc/server/health/cluster-view';
+import { numericCell, renderTable } from '../table.ts';
+import { colourText } from '../terminal.ts';
+import { replicaMoveNotes } from './moves-text.ts';
+import { memberLettersOf, drawRing } from './ring-picture.ts';
 
 const BAR = 24;
 
-export function ringText(ring: Ring): string {
-  const letters = lettersOf(ring);
-  const balances = balanceOf(ring);
+export function ringText(ring: ReportedRing): string {
+  const letters = memberLettersOf(ring);
+  const balances = replicaBalanceOf(ring);
   const hasLeaders = ring.classes.some(({ leaders }) => leaders !== undefined);
   const leads = ring.classes.flatMap(({ leaders }) => leaders ?? []);
   const members = [...ring.members].sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
@@ -29,9 +29,9 @@ export function ringText(ring: Ring): string {
       HOST: host,
       WEIGHT: weight,
       REPLICAS: seats,
-      SHARE: figure(`${((seats / Math.max(1, allReplicas(ring))) * 100).toFixed(1)} %`),
+      SHARE: numericCell(`${((seats / Math.max(1, allReplicas(ring))) * 100).toFixed(1)} %`),
       BALANCE: `${'#'.repeat(Math.min(BAR, Math.round((balance * BAR) / 2)))} ${(balance * 100).toFixed(0)} %`,
-      LEADS: hasLeaders ? leads.filter((leader) => leader === actor).length : figure('-'),
+      LEADS: hasLeaders ? leads.filter((leader) => leader === actor).length : numericCell('-'),
       REBUILDING: fillingSeats,
     };
   });
@@ -41,7 +41,7 @@ export function ringText(ring: Ring): string {
     const title = sharded.length > 1 ? [name] : [];
     const within = [...title, `${seats.length} partitions`, `${copies} copies`, `topology epoch ${ring.epoch}`];
     const shown = leaders?.map((actor) => (actor === 0 ? [] : [actor])) ?? seats;
-    return `${ringPicture(ring, shown, within).join('\n')}\n\n`;
+    return `${drawRing(ring, shown, within).join('\n')}\n\n`;
   });
   const hosts = new Set(ring.members.map(({ host }) => host)).size;
   const copies = Math.max(...ring.classes.map((placed) => placed.copies));
@@ -58,8 +58,8 @@ export function ringText(ring: Ring): string {
       : `Letters show the first replica of each partition, clockwise from the top. Lower case: down or rebuilding.\n\n`,
     renderTable(rows),
     `\nLEADS: partitions that the node leads. BALANCE: replicas held, as a percentage of its fair share by weight.\n`,
-    ...warnings.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
-    moveNotes(ring),
+    ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}\n`),
+    replicaMoveNotes(ring),
   ].join('');
 }
 
@@ -67,7 +67,7 @@ export function ringText(ring: Ring): string {
  * Maps each member's numeric id to the ratio of the replicas that it holds to its share by weight. 1 is perfectly
  * balanced.
  */
-export function balanceOf(ring: Ring): ReadonlyMap<number, number> {
+export function replicaBalanceOf(ring: ReportedRing): ReadonlyMap<number, number> {
   const weights = ring.members.reduce((sum, { weight }) => sum + weight, 0);
   const seats = allReplicas(ring);
   return new Map(
@@ -78,10 +78,10 @@ export function balanceOf(ring: Ring): ReadonlyMap<number, number> {
   );
 }
 
-function allReplicas({ members }: Ring): number {
+function allReplicas({ members }: ReportedRing): number {
   return members.reduce((sum, { seats }) => sum + seats, 0);
 }
 
-function placeOf({ dc, rack, node }: Ring['members'][number]): string {
+function placeOf({ dc, rack, node }: ReportedRing['members'][number]): string {
   return `${dc}\0${rack}\0${node}`;
 }

@@ -2,16 +2,21 @@
 import { AskError } from '@torc/server/net/ask-server';
 import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
-import { certificateCell } from '@torc/server/health/certificate-text';
-import { limitingNotes } from '@torc/server/health/database-text';
+import { certificateExpiryText } from '@torc/server/health/certificate-text';
+import { unshardedBottleneckNotes } from '@torc/server/health/database-text';
 import { durationText } from '@torc/base/quantity-text';
-import { countOf, lagOf, pendingOf, pendingText } from '@torc/server/health/pending';
-import { aloneProblems, problemsOf } from '@torc/server/health/problems';
-import type { ClusterView, Ring } from '@torc/server/health/cluster-view';
-import { stateText, timeText } from '../changes/change-text.ts';
-import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
-import { paint } from '../terminal.ts';
-import { moveNotes } from './moves-text.ts';
+import {
+  backlogTotal,
+  replicationLagOf,
+  replicationBacklogOf,
+  backlogText,
+} from '@torc/server/health/replication-backlog';
+import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
+import type { ClusterView, ReportedRing } from '@torc/server/health/cluster-view';
+import { changeStateText, utcTimeText } from '../membership-changes/change-text.ts';
+import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
+import { colourText } from '../terminal.ts';
+import { replicaMoveNotes } from './moves-text.ts';
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
@@ -29,65 +34,68 @@ export function statusText(view: ClusterView): string {
       REPLICAS: seats,
       LEADS: own?.ring?.leaders?.leads,
       REBUILDING: fillingSeats,
-      ...(pendingOf(view).behind > 0 && { BEHIND: lackText(node, view) }),
-      KEYS: own && figure(own.engine.keys.toLocaleString('en')),
+      ...(replicationBacklogOf(view).behind > 0 && { BEHIND: lagText(node, view) }),
+      KEYS: own && numericCell(own.engine.keys.toLocaleString('en')),
       DISK: sizeCell(own?.diskBytes ?? own?.engine.tableBytes),
       MEMORY: sizeCell(own?.residentBytes),
-      'SYNC P99': own && figure(`${own.engine.syncP99Ms.toFixed(2)} ms`),
-      ...(hasTls && { CERTIFICATE: own && certificateCell(own) }),
+      'SYNC P99': own && numericCell(`${own.engine.syncP99Ms.toFixed(2)} ms`),
+      ...(hasTls && { CERTIFICATE: own && certificateExpiryText(own) }),
       UPTIME: own && durationText(own.uptimeSeconds),
       GOSSIP: gossip?.health,
     };
   });
-  const problems = problemsOf(view);
+  const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${ring.partitions} partitions, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${moveNotes(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMoveNotes(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
 }
 
-export function aloneText(status: Status): string {
+export function standaloneStatusText(status: Status): string {
   const { version, engine, uptimeSeconds, connections, diskBytes = engine.tableBytes } = status;
   const facts = [
     `standalone node, Torc ${version}, up ${durationText(uptimeSeconds)}`,
     `${countText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countText(engine.tables, 'table')}, ${countText(connections, 'connection')}`,
-    ...(status.tls === undefined ? [] : [`certificate validity: ${certificateCell(status)}`]),
+    ...(status.tls === undefined ? [] : [`certificate validity: ${certificateExpiryText(status)}`]),
   ];
-  return `${facts.join('\n')}\n${verdict(aloneProblems(status))}`;
+  return `${facts.join('\n')}\n${verdict(standaloneProblems(status))}`;
 }
 
-function lackText(node: string, view: ClusterView): string | undefined {
-  const { replicas, writes } = lagOf(node, view);
+function lagText(node: string, view: ClusterView): string | undefined {
+  const { replicas, writes } = replicationLagOf(node, view);
   return replicas === 0 ? undefined : `${countText(replicas, 'replica')}, ${writes}+ writes`;
 }
 
 function changeNotes(view: ClusterView): string {
   const asked = view.answers.get(view.ring.node);
   const changes = asked instanceof AskError ? [] : (asked?.changes ?? []);
-  return changes.map((change) => `${paint('yellow', 'note:')} ${stateText(change)}\n`).join('');
+  return changes.map((change) => `${colourText('yellow', 'note:')} ${changeStateText(change)}\n`).join('');
 }
 
 function layoutNotes(view: ClusterView): string {
-  return limitingNotes(view)
-    .map((note) => `${paint('yellow', 'note:')} ${note}\n`)
+  return unshardedBottleneckNotes(view)
+    .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
     .join('');
 }
 
-function quiesceNotes({ members }: Ring): string {
+function quiesceNotes({ members }: ReportedRing): string {
   const notes = members.map(({ node, quiescedUntilMs: untilMs }) =>
     untilMs === undefined
       ? ''
-      : `${paint('yellow', 'note:')} ${node} is quiesced until ${timeText(untilMs)} UTC; run "torc quiesce ${node} --end" to let it lead partitions again\n`,
+      : `${colourText('yellow', 'note:')} ${node} is quiesced until ${utcTimeText(untilMs)} UTC; run "torc quiesce ${node} --end" to let it lead partitions again\n`,
   );
   return notes.join('');
 }
 
 function pendingLine(view: ClusterView): string {
-  const pending = pendingOf(view);
+  const pending = replicationBacklogOf(view);
   // Print no "not converged" line if unavailable members are the only cause, because they are already listed as
   // problems.
-  return countOf(pending) === pending.absent.length ? '' : `not converged: ${pendingText(pending)}\n`;
+  return backlogTotal(pending) === pending.absent.length ? '' : `not converged: ${backlogText(pending)}\n`;
 }
 
-function stateOf({ state, quiescedUntilMs, dcState }: Ring['members'][number], answer: Status | undefined): string {
+function stateOf(
+  { state, quiescedUntilMs, dcState }: ReportedRing['members'][number],
+  answer: Status | undefined,
+): string {
   const standing = answer?.ring?.standing ?? 'unknown';
   if (standing !== 'sound') return standing;
   if (state === 'leaving') return state;
@@ -95,6 +103,6 @@ function stateOf({ state, quiescedUntilMs, dcState }: Ring['members'][number], a
 }
 
 function verdict(problems: readonly string[]): string {
-  if (problems.length === 0) return `${paint('green', 'all is well')}\n`;
-  return problems.map((problem) => `${paint('yellow', 'problem:')} ${problem}\n`).join('');
+  if (problems.length === 0) return `${colourText('green', 'all is well')}\n`;
+  return problems.map((problem) => `${colourText('yellow', 'problem:')} ${problem}\n`).join('');
 }

@@ -8,27 +8,27 @@ import { dirname, resolve } from 'node:path';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { readUsersFile } from '@torc/server/acl/users-file';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
-import { userOf } from '@torc/server/directory/directory-lock';
+import { findLockHolder } from '@torc/server/directory/directory-lock';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { checkDirectory } from '@torc/server/join/directory-check';
 import { damagedMemberFiles } from '@torc/server/join/member-files';
 import { PeerListError } from '@torc/server/join/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { MembershipError, requireNotRemoved } from '@torc/server/join/peering';
-import { requireOpens } from '@torc/storage/inspect/would-open';
+import { MembershipError, requireNotRemoved } from '@torc/server/join/peer-network';
+import { requireRecoverable } from '@torc/storage/inspect/dry-run-recovery';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
-import { startProblem } from './start-problem.ts';
+import { startErrorMessage } from './start-error-message.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartPlan } from './start-plan.ts';
 
 /** Returns one line that describes the node that would start. Throws a `SettingsError` if the start would fail. */
-export async function checkedStart({ start }: StartPlan): Promise<string> {
+export async function checkStartConfig({ start }: StartPlan): Promise<string> {
   const { dataDirectory, engine, peering, salvage = false } = start.options;
   // A real start would create a missing directory, so treat it as empty.
   const isNew = !existsSync(dataDirectory);
   requireWritable(resolve(dataDirectory));
-  const isInUse = !isNew && (await userOf(dataDirectory)) !== undefined;
+  const isInUse = !isNew && (await findLockHolder(dataDirectory)) !== undefined;
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
     if (start.forming === undefined) await checkDirectory(disk, peering);
@@ -38,12 +38,12 @@ export async function checkedStart({ start }: StartPlan): Promise<string> {
     if (damaged !== undefined) throw damaged;
     if (!isNew && !isInUse) {
       const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
-      requireOpens(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
+      requireRecoverable(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
     }
   } catch (error) {
     const isKnown = [DiskError, MembershipError, PeerListError, DamageError].some((kind) => error instanceof kind);
     if (!isKnown) throw error;
-    throw new SettingsError([startProblem(error, dataDirectory, 0)]);
+    throw new SettingsError([startErrorMessage(error, dataDirectory, 0)]);
   }
   if (start.forming !== undefined) {
     const { how } = start.forming;

@@ -3,25 +3,29 @@
  * values of the wrong type are reported with their line numbers; nothing is silently ignored.
  */
 import { parse, TomlError, type TomlValue } from 'smol-toml';
-import { cureOf, meantSetting } from './config-cure.ts';
-import { configText, NOT_READ } from './config-text.ts';
+import { suggestLineFix, guessSettingName } from './config-suggestions.ts';
+import { readConfigText, REPLACEMENT_CHARACTER } from './config-text.ts';
 import { SettingsError } from './settings-error.ts';
 import type { Setting } from './setting.ts';
 
 /** One setting from a file, converted to the text form that its flag accepts. */
-export interface FileEntry {
+export interface ConfigEntry {
   readonly text: string;
   /** The location for error messages, such as `torc.toml, line 3`. */
   readonly where: string;
 }
 
-export function readConfigFile(path: string, settings: readonly Setting[]): ReadonlyMap<string, FileEntry> {
-  return entriesOf(configText(path), path, settings);
+export function readConfigFile(path: string, settings: readonly Setting[]): ReadonlyMap<string, ConfigEntry> {
+  return parseConfigEntries(readConfigText(path), path, settings);
 }
 
 /** Throws a `SettingsError` that lists every problem in the text. */
-export function entriesOf(text: string, path: string, settings: readonly Setting[]): ReadonlyMap<string, FileEntry> {
-  const entries = new Map<string, FileEntry>();
+export function parseConfigEntries(
+  text: string,
+  path: string,
+  settings: readonly Setting[],
+): ReadonlyMap<string, ConfigEntry> {
+  const entries = new Map<string, ConfigEntry>();
   const problems: string[] = [];
   for (const [name, value] of Object.entries(parsed(text, path, settings))) {
     const where = `${path}, line ${lineOf(text, name)}`;
@@ -32,7 +36,7 @@ export function entriesOf(text: string, path: string, settings: readonly Setting
     }
     const given = asFlagText(setting, value);
     if (given === undefined) problems.push(`${where}: ${name} must be ${kindsOf(setting)}`);
-    else if (given.includes(NOT_READ))
+    else if (given.includes(REPLACEMENT_CHARACTER))
       problems.push(`${where}: ${name} contains invalid UTF-8: save the file as UTF-8`);
     else entries.set(name, { text: given, where });
   }
@@ -46,9 +50,9 @@ function parsed(text: string, path: string, settings: readonly Setting[]): Reado
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const [what = ''] = error.message.split('\n');
-    const cure = cureOf(text.split('\n')[error.line - 1] ?? '', settings);
+    const remedy = suggestLineFix(text.split('\n')[error.line - 1] ?? '', settings);
     const why = what.replace(/^Invalid TOML document: /, 'invalid TOML: ');
-    throw new SettingsError([`${path}, line ${error.line}: ${why}${cure === undefined ? '' : `; ${cure}`}`]);
+    throw new SettingsError([`${path}, line ${error.line}: ${why}${remedy === undefined ? '' : `; ${remedy}`}`]);
   }
 }
 
@@ -64,21 +68,22 @@ function lineOf(text: string, name: string): number {
 function unknownName(name: string, value: TomlValue, settings: readonly Setting[]): string {
   const isTable = typeof value === 'object' && !Array.isArray(value) && !(value instanceof Date);
   if (isTable) return `${name} is a table: settings belong at the top level`;
-  const meant = meantSetting(name, settings);
+  const meant = guessSettingName(name, settings);
   const next = meant === undefined ? 'torc start --help lists all settings' : `did you mean ${meant}?`;
   return `unknown setting ${name}; ${next}`;
 }
 
-function asFlagText({ native }: Setting, value: TomlValue): string | undefined {
+function asFlagText({ tomlType }: Setting, value: TomlValue): string | undefined {
   if (typeof value === 'string') return value;
-  if (typeof value === 'number') return native === 'number' || native === 'switch' ? String(value) : undefined;
-  if (typeof value === 'boolean') return native === 'switch' ? String(value) : undefined;
-  if (native !== 'list' || !Array.isArray(value) || !value.every((item) => typeof item === 'string')) return undefined;
+  if (typeof value === 'number') return tomlType === 'number' || tomlType === 'switch' ? String(value) : undefined;
+  if (typeof value === 'boolean') return tomlType === 'switch' ? String(value) : undefined;
+  if (tomlType !== 'list' || !Array.isArray(value) || !value.every((item) => typeof item === 'string'))
+    return undefined;
   return value.join(',');
 }
 
-function kindsOf({ native }: Setting): string {
-  if (native === 'switch') return 'true or false';
-  if (native === 'number') return 'a number, or a string in the syntax of the flag';
-  return native === 'list' ? 'a string, or an array of strings' : 'a string, in quotes';
+function kindsOf({ tomlType }: Setting): string {
+  if (tomlType === 'switch') return 'true or false';
+  if (tomlType === 'number') return 'a number, or a string in the syntax of the flag';
+  return tomlType === 'list' ? 'a string, or an array of strings' : 'a string, in quotes';
 }

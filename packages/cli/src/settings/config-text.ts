@@ -1,6 +1,6 @@
 /** Reads and decodes a configuration file. */
 import { readFileSync, statSync } from 'node:fs';
-import { decodedText } from '@torc/server/process/decoded-text';
+import { decodeTextFile } from '@torc/server/process/decode-text-file';
 import { SettingsError } from './settings-error.ts';
 
 /** Maximum size of a configuration file. Documented in `docs/reference/limits.md`. */
@@ -10,13 +10,13 @@ const MAX_BYTES = 1024 * 1024;
  * The Unicode replacement character, which stands for bytes that could not be decoded. It is an error in a setting's
  * value, but allowed in a comment.
  */
-export const NOT_READ = '\uFFFD';
+export const REPLACEMENT_CHARACTER = '\uFFFD';
 
-export function configText(path: string): string {
+export function readConfigText(path: string): string {
   try {
     if (statSync(path).size > MAX_BYTES)
       throw new SettingsError([`${path}: the configuration file exceeds the limit of 1 MiB`]);
-    return decodedText(readFileSync(path));
+    return decodeTextFile(readFileSync(path));
   } catch (error) {
     if (error instanceof SettingsError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;

@@ -2,114 +2,122 @@
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { parseDatabaseList } from '@torc/server/join/database-list';
 import { parseAddress } from '@torc/server/join/node-address';
-import { FIRST_PARTITIONS, MAX_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
+import { DEFAULT_PARTITION_COUNT, MAX_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
 import { InvalidArgumentError } from 'commander';
-import { choice, list, onOff, option, type Setting, text, whole } from './setting.ts';
+import {
+  choiceSetting,
+  listSetting,
+  booleanSetting,
+  toServerOption,
+  type Setting,
+  textSetting,
+  integerSetting,
+} from './setting.ts';
 
 export const MEMBER_SETTINGS: readonly Setting[] = [
-  text(
+  textSetting(
     'node',
     'name',
     'name of this node in the ring; used with --peers, --expect, --join or --standby',
     undefined,
-    option('node'),
+    toServerOption('node'),
   ),
-  list(
+  listSetting(
     'peers',
     'initial members of the ring, as name=host:peer-port separated by commas; each may be followed by /resp=, /dc=, /rack=, /host= and /weight=',
-    (peers) => ({ members: asArgument(() => parsePeerList(peers)) }),
+    (peers) => ({ members: withArgumentErrors(() => parsePeerList(peers)) }),
   ),
-  onOff(
+  booleanSetting(
     'bootstrap',
     'create the ring given by --peers or --expect if the data directory is new; has no effect otherwise',
-    option('mayFound'),
+    toServerOption('mayFound'),
   ),
-  list(
+  listSetting(
     'bucket',
     'how each database (bucket) of a new ring handles concurrent writes; for example, db1:siblings keeps all concurrent values in database 1; requires --peers, and must be the same on all nodes',
-    (buckets) => ({ buckets: asArgument(() => parseBucketList(buckets)) }),
+    (buckets) => ({ buckets: withArgumentErrors(() => parseBucketList(buckets)) }),
   ),
-  list(
+  listSetting(
     'unsharded',
     'databases of a new ring that stay unsharded however it grows, such as 0-15 or none; all others are sharded; with --peers, it must be the same on all nodes',
-    (databases) => ({ unsharded: asArgument(() => parseDatabaseList(databases)) }),
+    (databases) => ({ unsharded: withArgumentErrors(() => parseDatabaseList(databases)) }),
   ),
-  list(
+  listSetting(
     'sharded',
     'databases of a new ring that are sharded from the start; by default only database 0 is, once the ring has more than three nodes; with --peers, it must be the same on all nodes',
-    (databases) => ({ sharded: asArgument(() => parseDatabaseList(databases)) }),
+    (databases) => ({ sharded: withArgumentErrors(() => parseDatabaseList(databases)) }),
   ),
   {
-    ...choice(
+    ...choiceSetting(
       'partitions',
       'initial number of partitions, which doubles as the ring grows; requires --peers, and must be the same on all nodes',
-      String(FIRST_PARTITIONS),
+      String(DEFAULT_PARTITION_COUNT),
       ['4', '8', '16', '32', '64', '128', '256'],
-      (count) => (Number(count) === FIRST_PARTITIONS ? {} : { partitions: Number(count) }),
+      (count) => (Number(count) === DEFAULT_PARTITION_COUNT ? {} : { partitions: Number(count) }),
     ),
-    takes: 'n',
-    native: 'number',
+    valueName: 'n',
+    tomlType: 'number',
   },
-  whole(
+  integerSetting(
     'expect',
     'create a ring of this many nodes, and wait for the others to join; requires --bootstrap',
     undefined,
     [1, MAX_MEMBERS],
-    option('expect'),
+    toServerOption('expect'),
   ),
-  text(
+  textSetting(
     'join',
     'host:port',
     'join a new or existing ring through the node with this client address; append @peer-port if that node uses a custom peer port',
     undefined,
     (endpoint) => {
-      asArgument(() => parseAddress(endpoint));
+      withArgumentErrors(() => parseAddress(endpoint));
       return { join: endpoint };
     },
   ),
-  onOff(
+  booleanSetting(
     'join-unlisted',
     'join the ring if this node is not listed in --peers, so that all nodes can share the same settings',
-    option('joinsUnlisted'),
+    toServerOption('joinsUnlisted'),
   ),
-  onOff('standby', 'wait until torc add or torc replace makes this node a member', option('standby')),
+  booleanSetting('standby', 'wait until torc add or torc replace makes this node a member', toServerOption('standby')),
   {
-    ...choice(
+    ...choiceSetting(
       'admit',
       'which nodes may join with --join: any node that authenticates, or only those added by torc add, torc replace or the autoscaler',
       'any',
       ['any', 'added'],
-      option('admit'),
+      toServerOption('admit'),
     ),
-    takes: 'nodes',
+    valueName: 'nodes',
   },
-  whole(
+  integerSetting(
     'peer-port',
     'port for connections from other members; defaults to --port plus 10000',
     undefined,
     [1, 65_535],
-    option('peerPort'),
+    toServerOption('peerPort'),
   ),
-  text(
+  textSetting(
     'peer-secret-file',
     'file',
     'file of shared secrets that members use to authenticate each other, one per line',
     undefined,
-    option('peerSecretFile'),
+    toServerOption('peerSecretFile'),
   ),
   {
-    ...choice(
+    ...choiceSetting(
       'peer-auth',
       'whether peers must authenticate; use optional while adding the first secret or certificates to a running ring',
       'required',
       ['required', 'optional'],
-      option('peerAuth'),
+      toServerOption('peerAuth'),
     ),
-    takes: 'need',
+    valueName: 'need',
   },
 ];
 
-export function asArgument<T>(parse: () => T): T {
+export function withArgumentErrors<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {

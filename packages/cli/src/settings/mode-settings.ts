@@ -1,17 +1,24 @@
 /** The settings that decide which kinds of Redis server a node imitates: a single one, a cluster, a Sentinel. */
 import { DEFAULT_SENTINEL_NAME } from '@torc/server/serve-defaults';
 import { InvalidArgumentError } from 'commander';
-import { choice, option, type Setting, type StartOptions, text, whole } from './setting.ts';
+import {
+  choiceSetting,
+  toServerOption,
+  type Setting,
+  type StartOptions,
+  textSetting,
+  integerSetting,
+} from './setting.ts';
 
-export const MODE_SETTINGS: readonly Setting[] = [
-  choice(
+export const REDIS_MODE_SETTINGS: readonly Setting[] = [
+  choiceSetting(
     'cluster-enabled',
     'with "no", INFO, HELLO and CLUSTER answer as a single Redis server does, for clients that would otherwise switch to cluster mode',
     'yes',
     ['yes', 'no'],
     (chosen) => ({ clusterEnabled: chosen === 'yes' }),
   ),
-  text(
+  textSetting(
     'sentinel-name',
     'name',
     'master name that Sentinel clients ask for; use the same value on all nodes',
@@ -22,16 +29,16 @@ export const MODE_SETTINGS: readonly Setting[] = [
       throw new InvalidArgumentError('expected up to 128 letters, digits and the characters _ . : -');
     },
   ),
-  whole(
+  integerSetting(
     'sentinel-port',
     'also act as a Sentinel on this port, with TLS if --tls-port is set; most Sentinel clients can use --port instead',
     undefined,
     [1, 65_535],
-    option('sentinelPort'),
+    toServerOption('sentinelPort'),
   ),
 ];
 
-export function modeProblems({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {
+export function redisModeConflicts({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {
   if (clusterEnabled !== false) return [];
   return [
     ...(redirect === 'moved' ? ['--redirect moved'] : []),

@@ -6,17 +6,17 @@
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
 import type { LayoutPins } from '@torc/server/join/database-list';
-import type { Peering } from '@torc/server/join/peering';
+import type { PeerSettings } from '@torc/server/join/peer-network';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { parseDuration, parseShare, parseSize, parseWhole, sizeText } from '../flags/flag-values.ts';
+import { parseDuration, parseFraction, parseSize, parseInteger, sizeText } from '../flags/flag-values.ts';
 
-import type { FormingSettings } from './forming.ts';
+import type { RingFormationSettings } from './ring-formation.ts';
 
 /** The part of the server's options that a setting produces. Engine options are merged field by field. */
 export type StartOptions = Partial<
   Omit<
-    ServeOptions & Peering,
+    ServeOptions & PeerSettings,
     | 'engine'
     | 'version'
     | 'logger'
@@ -24,7 +24,7 @@ export type StartOptions = Partial<
     | 'peering'
     | 'address'
     | 'seed'
-    | 'foundsAlone'
+    | 'isSoleFounder'
     | 'shardsOnGrowth'
     | 'foundClusterId'
   >
@@ -33,30 +33,30 @@ export type StartOptions = Partial<
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;
   readonly policyFile?: string;
-} & FormingSettings &
+} & RingFormationSettings &
   LayoutPins;
 
 /**
  * A setting's default: a string as it would be given on the command line, `undefined` for none, or an object that
  * computes the default from other settings.
  */
-type Usual = string | undefined | { readonly says: string; from(options: StartOptions): string };
+type SettingDefault = string | undefined | { readonly description: string; from(options: StartOptions): string };
 
 export interface Setting {
   readonly name: string;
   /** The name of the flag's argument, or `undefined` for a boolean flag. */
-  readonly takes: string | undefined;
+  readonly valueName: string | undefined;
   readonly about: string;
-  readonly usual: Usual;
+  readonly defaultValue: SettingDefault;
   /**
    * The TOML type, other than a string, in which a configuration file may give this setting. `switch` means a boolean.
    */
-  readonly native: 'number' | 'switch' | 'list' | 'none';
+  readonly tomlType: 'number' | 'switch' | 'list' | 'none';
   readonly choices?: readonly string[];
   /** Marks a secret, such as a password. Its value is never printed, and may not be given on the command line. */
   readonly isSecret?: boolean;
   /** Normalizes the user's input to the form that `read` accepts. */
-  readonly clean: (typed: string) => string;
+  readonly normalize: (typed: string) => string;
   /** Parses the value. Throws an `InvalidArgumentError` that describes the valid values. */
   readonly read: (text: string) => StartOptions;
 }
@@ -65,7 +65,7 @@ export interface Setting {
  * Strips accidental wrapping from a value: spaces, a Windows carriage return, and the quotes that tools such as `docker
  * run --env-file` pass through.
  */
-export function plain(text: string): string {
+export function trimAndUnquote(text: string): string {
   const trimmed = text.trim();
   return (/^(["'])(.*)\1$/s.exec(trimmed)?.[2] ?? trimmed).trim();
 }
@@ -74,60 +74,72 @@ export function plain(text: string): string {
 type Into<T> = (value: T) => StartOptions;
 
 /** Returns a function that maps a setting's parsed value, unchanged, to the server option `name`. */
-export function option<Name extends keyof StartOptions>(name: Name): Into<NonNullable<StartOptions[Name]>> {
+export function toServerOption<Name extends keyof StartOptions>(name: Name): Into<NonNullable<StartOptions[Name]>> {
   return (value) => ({ [name]: value });
 }
 
 /** Stores the value unchanged in the engine option `name`. */
-export function engine<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
+export function toEngineOption<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
   return (value) => ({ engine: { [name]: value } });
 }
 
 type Bounds = readonly [least: number, most: number];
-type Numeric = (name: string, about: string, usual: number | Usual, bounds: Bounds, into: Into<number>) => Setting;
+type Numeric = (
+  name: string,
+  about: string,
+  defaultValue: number | SettingDefault,
+  bounds: Bounds,
+  into: Into<number>,
+) => Setting;
 
 function numeric(
-  takes: string,
+  valueName: string,
   parse: (text: string, ...bounds: Bounds) => number,
   show: (n: number) => string,
 ): Numeric {
   return (name, about, given, bounds, into) => {
     const read = (text: string): StartOptions => into(parse(text, ...bounds));
-    const usual = typeof given === 'number' ? show(given) : given;
-    return { name, takes, about, usual, native: 'number', clean: plain, read };
+    const defaultValue = typeof given === 'number' ? show(given) : given;
+    return { name, valueName, about, defaultValue, tomlType: 'number', normalize: trimAndUnquote, read };
   };
 }
 
-export const whole: Numeric = numeric('number', parseWhole, String);
+export const integerSetting: Numeric = numeric('number', parseInteger, String);
 /** A byte count, or a number with a unit. */
-export const size: Numeric = numeric('size', parseSize, sizeText);
-export const share: Numeric = numeric('share', parseShare, String);
+export const sizeSetting: Numeric = numeric('size', parseSize, sizeText);
+export const fractionSetting: Numeric = numeric('share', parseFraction, String);
 
 /** A time with a unit, parsed to milliseconds. */
-export function duration(name: string, about: string, usual: string, into: Into<number>): Setting {
+export function durationSetting(name: string, about: string, defaultValue: string, into: Into<number>): Setting {
   return {
     name,
-    takes: 'time',
+    valueName: 'time',
     about,
-    usual,
-    native: 'number',
-    clean: plain,
+    defaultValue,
+    tomlType: 'number',
+    normalize: trimAndUnquote,
     read: (text) => into(parseDuration(text)),
   };
 }
 
-/** Like `duration`, but also accepts `off`, which yields `offMs`. */
-export function durationOrOff(name: string, about: string, usual: string, offMs: number, into: Into<number>): Setting {
+/** Like `durationSetting`, but also accepts `off`, which yields `offMs`. */
+export function durationOrOffSetting(
+  name: string,
+  about: string,
+  defaultValue: string,
+  offMs: number,
+  into: Into<number>,
+): Setting {
   return {
-    ...duration(name, about, usual, into),
+    ...durationSetting(name, about, defaultValue, into),
     read: (text) => into(text.toLowerCase() === 'off' ? offMs : parseDuration(text)),
   };
 }
 
-export function choice<const Name extends string>(
+export function choiceSetting<const Name extends string>(
   name: string,
   about: string,
-  usual: Name,
+  defaultValue: Name,
   choices: readonly Name[],
   into: Into<Name>,
 ): Setting {
@@ -136,16 +148,25 @@ export function choice<const Name extends string>(
     if (chosen === undefined) throw new InvalidArgumentError(`Allowed choices are ${choices.join(', ')}.`);
     return into(chosen);
   };
-  const clean = (typed: string): string => plain(typed).toLowerCase();
-  return { name, takes: name.split('-').at(-1) ?? name, about, usual, native: 'none', choices, clean, read };
+  const normalize = (typed: string): string => trimAndUnquote(typed).toLowerCase();
+  return {
+    name,
+    valueName: name.split('-').at(-1) ?? name,
+    about,
+    defaultValue,
+    tomlType: 'none',
+    choices,
+    normalize,
+    read,
+  };
 }
 
-/** A free-text setting. `takes` names its argument in `--help`. */
-export function text(
+/** A free-text setting. `valueName` names its argument in `--help`. */
+export function textSetting(
   name: string,
-  takes: string,
+  valueName: string,
   about: string,
-  usual: string | undefined,
+  defaultValue: string | undefined,
   into: Into<string>,
 ): Setting {
   const read = (given: string): StartOptions => {
@@ -155,19 +176,28 @@ export function text(
       throw new InvalidArgumentError('the value contains a control character; in a TOML file, write \\ as \\\\.');
     return into(given);
   };
-  return { name, takes, about, usual, native: 'none', clean: plain, read };
+  return { name, valueName, about, defaultValue, tomlType: 'none', normalize: trimAndUnquote, read };
 }
 
 /** Spaces and quotes are part of a secret; only trailing line breaks are stripped. */
-export function secret(name: string, about: string, into: Into<string>): Setting {
-  const clean = (typed: string): string => typed.replace(/[\r\n]+$/, '');
+export function secretSetting(name: string, about: string, into: Into<string>): Setting {
+  const normalize = (typed: string): string => typed.replace(/[\r\n]+$/, '');
   const read = (given: string): StartOptions => (given === '' ? {} : into(given));
-  return { name, takes: 'secret', about, usual: undefined, native: 'none', isSecret: true, clean, read };
+  return {
+    name,
+    valueName: 'secret',
+    about,
+    defaultValue: undefined,
+    tomlType: 'none',
+    isSecret: true,
+    normalize,
+    read,
+  };
 }
 
 /** A comma-separated list. A file may also give it as an array. */
-export function list(name: string, about: string, into: Into<string>): Setting {
-  return { ...text(name, 'list', about, undefined, into), native: 'list' };
+export function listSetting(name: string, about: string, into: Into<string>): Setting {
+  return { ...textSetting(name, 'list', about, undefined, into), tomlType: 'list' };
 }
 
 const SWITCHES: Readonly<Record<string, string>> = {
@@ -180,23 +210,23 @@ const SWITCHES: Readonly<Record<string, string>> = {
 };
 
 /** A boolean setting that defaults to false. */
-export function onOff(name: string, about: string, into: Into<boolean>): Setting {
+export function booleanSetting(name: string, about: string, into: Into<boolean>): Setting {
   const read = (given: string): StartOptions => {
     if (given !== 'true' && given !== 'false') throw new InvalidArgumentError('expected true or false.');
     return into(given === 'true');
   };
-  const clean = (typed: string): string => {
-    const said = plain(typed).toLowerCase();
+  const normalize = (typed: string): string => {
+    const said = trimAndUnquote(typed).toLowerCase();
     return SWITCHES[said] ?? said;
   };
-  return { name, takes: undefined, about, usual: 'false', native: 'switch', clean, read };
+  return { name, valueName: undefined, about, defaultValue: 'false', tomlType: 'switch', normalize, read };
 }
 
 /** Returns a setting's environment variable: `max-connections` becomes `TORC_MAX_CONNECTIONS`. */
-export function variableOf(name: string): string {
+export function environmentVariableOf(name: string): string {
   return `TORC_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-export function withPart(options: StartOptions, part: StartOptions): StartOptions {
+export function mergeStartOptions(options: StartOptions, part: StartOptions): StartOptions {
   return { ...options, ...part, engine: { ...options.engine, ...part.engine } };
 }

@@ -1,24 +1,24 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
-import { firstLayouts, pinConflict } from '@torc/server/join/database-list';
-import { loneFounderIn } from '@torc/server/join/members-file';
-import { formingHost, ownAddress } from '@torc/server/join/own-address';
+import { firstLayouts, layoutPinConflict } from '@torc/server/join/database-list';
+import { readSoleFounder } from '@torc/server/join/members-file';
+import { hostToAdvertise, ownAddress } from '@torc/server/join/own-address';
 import { PeerListError } from '@torc/server/join/peer-list';
-import { ownPlace } from '@torc/server/join/peering';
+import { resolveOwnAddress } from '@torc/server/join/peer-network';
 import { LogOutput } from '@torc/server/log/log-output';
 import { nodeLogger } from '@torc/server/log/logger';
 import { NodeCredentials } from '@torc/server/node-credentials';
 import { CredentialError } from '@torc/server/process/credential-files';
-import { requireProtection, UnsafeBindError } from '@torc/server/protection';
+import { requireSecureBind, UnsafeBindError } from '@torc/server/secure-bind';
 import type { ServeOptions } from '@torc/server/server';
 import { sizeText } from '../flags/flag-values.ts';
-import { formingOf, type Forming } from './forming.ts';
+import { ringFormationOf, type RingFormation } from './ring-formation.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
-import type { Settled } from './settled.ts';
-import { modeProblems } from './mode-settings.ts';
+import type { ResolvedSetting } from './resolve-settings.ts';
+import { redisModeConflicts } from './mode-settings.ts';
 import { tlsProblems } from './tls-settings.ts';
-import { requireAclFile } from './user-settings.ts';
+import { validateAclFile } from './user-settings.ts';
 
 /** The number of memtables that must fit in the memory budget: the active one, and two that are being flushed. */
 const MEMTABLES = 3;
@@ -28,24 +28,28 @@ export interface StartPlan {
    * The effective settings. If `--peers` or `--advertise` overrides another setting, that setting is listed with the
    * value that the node will actually use.
    */
-  readonly settled: readonly Settled[];
-  readonly start: { readonly options: ServeOptions; readonly forming?: Forming };
+  readonly resolved: readonly ResolvedSetting[];
+  readonly start: { readonly options: ServeOptions; readonly forming?: RingFormation };
 }
 
 /** Throws a `SettingsError` if the settings conflict. */
-export function planStart(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
+export function planStart(resolved: readonly ResolvedSetting[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  const conflict = pinConflict(options);
-  const problems = [...tlsProblems(options), ...modeProblems(options), ...(conflict === undefined ? [] : [conflict])];
+  const conflict = layoutPinConflict(options);
+  const problems = [
+    ...tlsProblems(options),
+    ...redisModeConflicts(options),
+    ...(conflict === undefined ? [] : [conflict]),
+  ];
   if (problems.length > 0) throw new SettingsError(problems);
-  requireAclFile(options);
-  const plan = planOf(settled, options, version);
+  validateAclFile(options);
+  const plan = planOf(resolved, options, version);
   requireExposable(plan.start.options, plan.start.forming);
   return plan;
 }
 
-function planOf(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
-  const sourceOf = (name: string): Settled | undefined => settled.find(({ setting }) => setting.name === name);
+function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, version: string): StartPlan {
+  const sourceOf = (name: string): ResolvedSetting | undefined => resolved.find(({ setting }) => setting.name === name);
   // The defaults of all settings have already been applied to `options`.
   const { logLevel = 'info', logFormat = 'json', bind, ...given } = options;
   const bound = sourceOf('bind')?.source === 'default' ? {} : { bind };
@@ -54,22 +58,22 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
   const logOutput = new LogOutput();
   const logger = nodeLogger(logLevel, logFormat, logOutput);
   const common = { ...given, ...bound, port, version, logger, logOutput } as ServeOptions;
-  const forming = formingOf(options);
+  const forming = ringFormationOf(options);
   const advertised = common.bind === undefined ? common.advertise?.host : undefined;
-  const withBind = (one: Settled): Settled =>
+  const withBind = (one: ResolvedSetting): ResolvedSetting =>
     one.setting.name === 'bind' && advertised !== undefined
       ? { ...one, text: advertised, source: 'ring', where: 'from advertise' }
       : one;
-  if (forming !== undefined) return { settled: settled.map(withBind), start: { options: common, forming } };
+  if (forming !== undefined) return { resolved: resolved.map(withBind), start: { options: common, forming } };
   const { node, members, buckets, partitions, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
     if (buckets !== undefined) throw new SettingsError(['--bucket requires --peers: it only applies to rings']);
     if (partitions !== undefined) throw new SettingsError(['--partitions requires --peers: it only applies to rings']);
     // The command line describes a standalone node. But the node may have become a ring member since its first start,
     // without its command line being changed. Its data directory shows whether that happened.
-    const founder = loneFounderIn(common.dataDirectory);
+    const founder = readSoleFounder(common.dataDirectory);
     const grown = founder === undefined ? {} : { forming: { how: { expect: 1 }, own: { node: founder } } };
-    return { settled, start: { options: common, ...grown } };
+    return { resolved, start: { options: common, ...grown } };
   }
   if (node === undefined || members === undefined) {
     throw new SettingsError(['a member of a ring needs --node and --peers, or --bootstrap and --expect, or --join']);
@@ -96,12 +100,12 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);
   return {
-    settled: settled.map((one) => fromList(one, listed.get(one.setting.name))).map(withBind),
+    resolved: resolved.map((one) => fromList(one, listed.get(one.setting.name))).map(withBind),
     start: { options: { ...common, peering: { node, members, mayFound, ...founded } } },
   };
 }
 
-function fromList(one: Settled, text: string | undefined): Settled {
+function fromList(one: ResolvedSetting, text: string | undefined): ResolvedSetting {
   return text === undefined ? one : { ...one, text, source: 'ring', where: 'from peers' };
 }
 
@@ -117,7 +121,7 @@ function requireMemory({ engine }: StartOptions): void {
  * Checks that the node's credentials are valid, and are sufficient for the network addresses that it would listen on.
  * Throws a `SettingsError` otherwise.
  */
-function requireExposable(options: ServeOptions, forming: Forming | undefined): void {
+function requireExposable(options: ServeOptions, forming: RingFormation | undefined): void {
   const { peering, tlsCluster, host, bind = [host], port } = options;
   const node = peering?.node ?? forming?.own.node;
   if (tlsCluster === true && forming !== undefined && node === undefined) {
@@ -125,9 +129,9 @@ function requireExposable(options: ServeOptions, forming: Forming | undefined): 
   }
   try {
     new NodeCredentials(options, node).close();
-    const usual = forming && { host: formingHost(options), respPort: port, peerPort: 0 };
-    const own = peering ? ownPlace(peering, options) : usual && ownAddress(options, usual);
-    requireProtection(options, { bind, port, ...own, isMember: own !== undefined });
+    const usual = forming && { host: hostToAdvertise(options), respPort: port, peerPort: 0 };
+    const own = peering ? resolveOwnAddress(peering, options) : usual && ownAddress(options, usual);
+    requireSecureBind(options, { bind, port, ...own, isMember: own !== undefined });
   } catch (error) {
     if (error instanceof UnsafeBindError) throw new SettingsError(error.problems);
     if (error instanceof CredentialError || error instanceof PeerListError) throw new SettingsError([error.message]);

@@ -11,15 +11,15 @@ import {
   DEFAULT_SPARE_AFTER_MS,
   KEY_SCOPES,
   LEADER_PLACEMENTS,
-  MULTI_OVER_SLOTS,
-  REDIRECTS,
-  WITHOUT_MAJORITY,
+  CROSS_SLOT_MULTI_MODES,
+  REDIRECT_MODES,
+  NO_MAJORITY_POLICIES,
 } from '@torc/server/admin/ring-host';
 import {
   DEFAULT_CONNECTION_RATE,
   DEFAULT_MAX_CONNECTIONS,
   DEFAULT_PORT,
-  DEFAULT_VALUE_BYTES,
+  DEFAULT_MAX_VALUE_BYTES,
   LARGEST_VALUE_BYTES,
   parseEventClasses,
 } from '@torc/server/serve-defaults';
@@ -27,20 +27,20 @@ import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
-import { asArgument, MEMBER_SETTINGS } from './member-settings.ts';
-import { MODE_SETTINGS } from './mode-settings.ts';
+import { withArgumentErrors, MEMBER_SETTINGS } from './member-settings.ts';
+import { REDIS_MODE_SETTINGS } from './mode-settings.ts';
 import {
-  choice,
-  duration,
-  durationOrOff,
-  engine,
-  onOff,
-  option,
-  plain,
-  share,
-  size,
-  text,
-  whole,
+  choiceSetting,
+  durationSetting,
+  durationOrOffSetting,
+  toEngineOption,
+  booleanSetting,
+  toServerOption,
+  trimAndUnquote,
+  fractionSetting,
+  sizeSetting,
+  textSetting,
+  integerSetting,
   type Setting,
   type StartOptions,
 } from './setting.ts';
@@ -66,9 +66,9 @@ export const START_SETTINGS: readonly SettingGroup[] = [
   {
     title: 'Serving',
     settings: [
-      whole('port', 'port for clients; 0 picks a free one', DEFAULT_PORT, [0, 65_535], option('port')),
+      integerSetting('port', 'port for clients; 0 picks a free one', DEFAULT_PORT, [0, 65_535], toServerOption('port')),
       {
-        ...text(
+        ...textSetting(
           'bind',
           'addresses',
           'addresses to listen on, separated by commas; a ring member defaults to its advertised address',
@@ -78,81 +78,97 @@ export const START_SETTINGS: readonly SettingGroup[] = [
             return { host: bind[0] as string, bind };
           },
         ),
-        native: 'list',
+        tomlType: 'list',
       },
-      text(
+      textSetting(
         'advertise',
         'host',
         'host name or address at which clients and peers reach this node; if ports are mapped, use host:port@peer-port',
         undefined,
         (typed) => ({
-          advertise: asArgument(() => parseAdvertised(typed)),
+          advertise: withArgumentErrors(() => parseAdvertised(typed)),
         }),
       ),
-      whole(
+      integerSetting(
         'max-connections',
         'maximum number of client connections',
         DEFAULT_MAX_CONNECTIONS,
         [1, 1_000_000],
-        option('maxConnections'),
+        toServerOption('maxConnections'),
       ),
-      whole(
+      integerSetting(
         'connection-rate',
         'maximum new non-TLS connections per second; additional connections wait',
         DEFAULT_CONNECTION_RATE,
         [1, 1_000_000],
-        option('connectionRate'),
+        toServerOption('connectionRate'),
       ),
-      durationOrOff(
+      durationOrOffSetting(
         'latency-budget',
         'reject a command with OVERLOADED once it has been queued this long; with off, commands wait and clients are slowed down',
         'off',
         0,
-        option('latencyBudgetMs'),
+        toServerOption('latencyBudgetMs'),
       ),
-      size(
+      sizeSetting(
         'max-value-bytes',
         `maximum size of a value, up to ${sizeText(LARGEST_VALUE_BYTES)}`,
-        DEFAULT_VALUE_BYTES,
+        DEFAULT_MAX_VALUE_BYTES,
         [1, LARGEST_VALUE_BYTES],
-        option('maxValueBytes'),
+        toServerOption('maxValueBytes'),
       ),
-      text(
+      textSetting(
         'notify-keyspace-events',
         'classes',
         "keyspace events to publish, in Redis's letters, such as Ex for expired keys; use the same value on all nodes",
         undefined,
         eventClasses,
       ),
-      ...MODE_SETTINGS,
-      onOff('enable-debug-command', 'allow the DEBUG command, which is intended for tests', option('debugCommand')),
-      choice('log-level', 'minimum level to log to standard error', 'info', LOG_LEVELS, option('logLevel')),
-      choice('log-format', 'log format; pretty is human-readable', 'json', LOG_FORMATS, option('logFormat')),
-      whole(
+      ...REDIS_MODE_SETTINGS,
+      booleanSetting(
+        'enable-debug-command',
+        'allow the DEBUG command, which is intended for tests',
+        toServerOption('debugCommand'),
+      ),
+      choiceSetting(
+        'log-level',
+        'minimum level to log to standard error',
+        'info',
+        LOG_LEVELS,
+        toServerOption('logLevel'),
+      ),
+      choiceSetting(
+        'log-format',
+        'log format; pretty is human-readable',
+        'json',
+        LOG_FORMATS,
+        toServerOption('logFormat'),
+      ),
+      integerSetting(
         'http-port',
         'serve the HTTP interface on this port, as HTTPS if --tls-port is set; 0 picks a free one',
         undefined,
         [0, 65_535],
-        option('httpPort'),
+        toServerOption('httpPort'),
       ),
       {
-        ...text(
+        ...textSetting(
           'http-hosts',
           'names',
           'host names that HTTP clients may use besides localhost and those of --bind and --advertise, separated by commas',
           undefined,
           (typed) => ({ httpHosts: parseHosts(typed) }),
         ),
-        native: 'list',
+        tomlType: 'list',
       },
-      whole(
+      integerSetting(
         'metrics-port',
         'serve /metrics, /health and /ready on this port; 0 picks a free one',
         undefined,
         [0, 65_535],
-        option('metricsPort'),
+        toServerOption('metricsPort'),
       ),
-      text(
+      textSetting(
         'metrics-bind',
         'address',
         'address of the metrics endpoint, which has no authentication; defaults to loopback',
@@ -163,10 +179,10 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           return { metricsHost };
         },
       ),
-      onOff(
+      booleanSetting(
         'insecure',
         'allow listening on non-loopback addresses without authentication; only for isolated test networks',
-        option('insecure'),
+        toServerOption('insecure'),
       ),
     ],
   },
@@ -176,168 +192,181 @@ export const START_SETTINGS: readonly SettingGroup[] = [
     title: 'Data',
     settings: [
       {
-        ...text('data', 'directory', 'data directory; created if missing', './data/node-1', option('dataDirectory')),
+        ...textSetting(
+          'data',
+          'directory',
+          'data directory; created if missing',
+          './data/node-1',
+          toServerOption('dataDirectory'),
+        ),
         // Quotes and spaces around a setting's value are normally stripped. Keep them if a directory with exactly that
         // name exists, because it may hold the node's data.
-        clean: (typed) => (existsSync(typed) ? typed : plain(typed)),
+        normalize: (typed) => (existsSync(typed) ? typed : trimAndUnquote(typed)),
       },
-      whole(
+      integerSetting(
         'sync-every',
         'maximum delay in ms between acknowledging a write and syncing it; 0 syncs before replying, and with any other value a power failure can lose acknowledged writes',
         USUAL.syncEveryMs,
         [0, 60_000],
-        engine('syncEveryMs'),
+        toEngineOption('syncEveryMs'),
       ),
-      size(
+      sizeSetting(
         'reserve',
         'disk space reserved so that deletes and compactions still work when the disk is full',
         USUAL.reserveBytes,
         [0, 64 * GIB],
-        engine('reserveBytes'),
+        toEngineOption('reserveBytes'),
       ),
-      onOff('salvage', 'open a damaged directory, dropping and reporting the damaged ranges', option('salvage')),
+      booleanSetting(
+        'salvage',
+        'open a damaged directory, dropping and reporting the damaged ranges',
+        toServerOption('salvage'),
+      ),
     ],
   },
   {
     title: 'Ring',
     settings: [
       ...MEMBER_SETTINGS,
-      choice(
+      choiceSetting(
         'without-majority',
         'how simple reads and writes (such as GET and SET) at level quorum are handled while a majority of replicas is unreachable; with "serve", reads use any reachable replica and writes are stored as hints',
         'serve',
-        WITHOUT_MAJORITY,
-        option('withoutMajority'),
+        NO_MAJORITY_POLICIES,
+        toServerOption('withoutMajority'),
       ),
-      size(
+      sizeSetting(
         'hint-bytes',
         'memory limit for hints (writes that are waiting for a leader); at the limit new hints are rejected, and existing ones are kept',
         DEFAULT_HINT_POLICY.hintBytes,
         [MIB, 64 * GIB],
-        option('hintBytes'),
+        toServerOption('hintBytes'),
       ),
-      duration(
+      durationSetting(
         'hint-age',
         'reject new hints for a partition once its oldest hint has waited this long for a leader',
         `${DEFAULT_HINT_POLICY.hintAgeMs / HOUR_MS}h`,
-        option('hintAgeMs'),
+        toServerOption('hintAgeMs'),
       ),
-      duration(
+      durationSetting(
         'tombstone-grace',
         'minimum time that a ring keeps a tombstone; must be longer than any backward adjustment of a system clock',
         `${DEFAULT_HINT_POLICY.tombstoneGraceMs / HOUR_MS}h`,
-        option('tombstoneGraceMs'),
+        toServerOption('tombstoneGraceMs'),
       ),
-      durationOrOff(
+      durationOrOffSetting(
         'spare-after',
         'how long a member may be down before other nodes temporarily take over its replicas; off disables this',
         `${DEFAULT_SPARE_AFTER_MS / 1000}s`,
         Number.POSITIVE_INFINITY,
-        option('spareAfterMs'),
+        toServerOption('spareAfterMs'),
       ),
-      text(
+      textSetting(
         'autoscale',
         'file',
         'autoscaler policy file, which makes this member eligible to run the autoscaler; irreversibly upgrades the stored ring topology to format version 4',
         undefined,
-        option('policyFile'),
+        toServerOption('policyFile'),
       ),
-      choice(
+      choiceSetting(
         'leader-placement',
         'where leaders are placed; "follow-clients" moves leaders to the node that receives nearly all client commands, if there is one, and "spread" always distributes them over the ring',
         'follow-clients',
         LEADER_PLACEMENTS,
-        option('leaderPlacement'),
+        toServerOption('leaderPlacement'),
       ),
-      choice(
+      choiceSetting(
         'multi-over-slots',
         'how to handle a MULTI of simple reads and writes whose keys are in different slots; "each" runs the commands separately (not atomically), and "refuse" rejects the transaction as Redis Cluster does',
         'each',
-        MULTI_OVER_SLOTS,
-        option('multiOverSlots'),
+        CROSS_SLOT_MULTI_MODES,
+        toServerOption('multiOverSlots'),
       ),
-      choice(
+      choiceSetting(
         'redirect',
         'how a node handles a command for a slot that it has no replica of; "off" forwards the command, and "moved" replies with MOVED, which only Redis Cluster clients follow',
         'off',
-        REDIRECTS,
-        option('redirect'),
+        REDIRECT_MODES,
+        toServerOption('redirect'),
       ),
-      choice(
+      choiceSetting(
         'key-scope',
         'which keys DBSIZE, KEYS, SCAN and RANDOMKEY cover; "node" limits them to the partitions that this node leads, and PUBSUB and keyspace events to this node, for clients that query every master',
         'ring',
         KEY_SCOPES,
-        option('keyScope'),
+        toServerOption('keyScope'),
       ),
-      text(
+      textSetting(
         'dc',
         'name',
         'data centre of this node; like --rack, --host-label and --weight, it requires --expect, --join or --standby',
         undefined,
-        option('dc'),
+        toServerOption('dc'),
       ),
-      text('rack', 'name', 'rack of this node', undefined, option('rack')),
-      text(
+      textSetting('rack', 'name', 'rack of this node', undefined, toServerOption('rack')),
+      textSetting(
         'host-label',
         'name',
         'physical host of this node; two replicas of a key never share a host; defaults to the node name',
         undefined,
-        option('hostLabel'),
+        toServerOption('hostLabel'),
       ),
-      whole(
+      integerSetting(
         'weight',
         'share of the data that this node holds, relative to other nodes',
         undefined,
         [1, 65_535],
-        option('weight'),
+        toServerOption('weight'),
       ),
     ],
   },
   {
     title: 'Memory',
     settings: [
-      size(
+      sizeSetting(
         'memory',
         'memory budget for memtables, indexes and caches',
         USUAL.memoryBytes,
         [MIB, 1024 * GIB],
-        engine('memoryBytes'),
+        toEngineOption('memoryBytes'),
       ),
-      size(
+      sizeSetting(
         'memtable',
         'size of a memtable, which buffers writes until they are flushed to a table; --memory must be at least three times this size',
-        { says: `${sizeText(USUAL.memtableBytes)}, or an eighth of the memory if that is less`, from: usualMemtable },
+        {
+          description: `${sizeText(USUAL.memtableBytes)}, or an eighth of the memory if that is less`,
+          from: usualMemtable,
+        },
         [64 * KIB, 4 * GIB],
-        engine('memtableBytes'),
+        toEngineOption('memtableBytes'),
       ),
     ],
   },
   {
     title: 'Tables and compaction',
     settings: [
-      size(
+      sizeSetting(
         'log-bytes',
         'commit log size that triggers a memtable flush; this limits the log replay at startup',
         USUAL.logBytes,
         [MIB, 64 * GIB],
-        engine('logBytes'),
+        toEngineOption('logBytes'),
       ),
-      size(
+      sizeSetting(
         'block-bytes',
         'size of a data block in a table, before compression',
         USUAL.blockBytes,
         [256, 4 * MIB],
-        engine('blockBytes'),
+        toEngineOption('blockBytes'),
       ),
-      whole(
+      integerSetting(
         'filter-bits',
         'Bloom filter bits per key; 0 disables the filters',
         USUAL.filterBitsPerKey,
         [0, 40],
-        engine('filterBitsPerKey'),
+        toEngineOption('filterBitsPerKey'),
       ),
-      choice(
+      choiceSetting(
         'codec',
         'compression of tables in all sorted runs except the oldest',
         CODECS[USUAL.codec],
@@ -346,7 +375,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           engine: { codec: codecNumber(codec) },
         }),
       ),
-      choice(
+      choiceSetting(
         'bottom-codec',
         'compression of tables in the oldest (bottom) sorted run',
         CODECS[USUAL.bottomCodec],
@@ -355,40 +384,40 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           engine: { bottomCodec: codecNumber(codec) },
         }),
       ),
-      size(
+      sizeSetting(
         'table-bytes',
         'target size of the tables that compaction writes',
         USUAL.tableBytes,
         [64 * KIB, 4 * GIB],
-        engine('tableBytes'),
+        toEngineOption('tableBytes'),
       ),
-      whole(
+      integerSetting(
         'tier-runs',
         'number of sorted runs of similar size that compaction merges into one',
         USUAL.tierRuns,
         [2, 32],
-        engine('tierRuns'),
+        toEngineOption('tierRuns'),
       ),
-      share(
+      fractionSetting(
         'upper-share',
         'merge newer sorted runs into the oldest run once they have overwritten this fraction of the data in the oldest run',
         USUAL.upperShare,
         [0.01, 4],
-        engine('upperShare'),
+        toEngineOption('upperShare'),
       ),
-      size(
+      sizeSetting(
         'compaction-rate',
         'write rate limit of compaction, in bytes per second, while it has no backlog; 0 means no limit',
         USUAL.compactionBytesPerSecond,
         RATE,
-        engine('compactionBytesPerSecond'),
+        toEngineOption('compactionBytesPerSecond'),
       ),
-      size(
+      sizeSetting(
         'scrub-rate',
         'read rate of the background check for damaged tables, in bytes per second; 0 disables the check',
         USUAL.scrubBytesPerSecond,
         RATE,
-        engine('scrubBytesPerSecond'),
+        toEngineOption('scrubBytesPerSecond'),
       ),
     ],
   },

@@ -1,46 +1,54 @@
 /** The TLS settings, named as in Redis, and their consistency checks. */
 import { DEFAULT_TLS_CONNECTION_RATE } from '@torc/server/serve-defaults';
-import { choice, onOff, option, text, whole, type Setting, type StartOptions } from './setting.ts';
+import {
+  choiceSetting,
+  booleanSetting,
+  toServerOption,
+  textSetting,
+  integerSetting,
+  type Setting,
+  type StartOptions,
+} from './setting.ts';
 
 export const TLS_SETTINGS: readonly Setting[] = [
-  whole(
+  integerSetting(
     'tls-port',
     'TLS port for clients, in addition to --port; to accept only TLS, give both the same number or set --port 0',
     undefined,
     [0, 65_535],
-    option('tlsPort'),
+    toServerOption('tlsPort'),
   ),
-  text('tls-cert-file', 'file', 'certificate of this node, in PEM', undefined, option('tlsCertFile')),
-  text('tls-key-file', 'file', 'private key of this node', undefined, option('tlsKeyFile')),
-  text('tls-ca-cert-file', 'file', 'trusted CA certificates', undefined, option('tlsCaCertFile')),
+  textSetting('tls-cert-file', 'file', 'certificate of this node, in PEM', undefined, toServerOption('tlsCertFile')),
+  textSetting('tls-key-file', 'file', 'private key of this node', undefined, toServerOption('tlsKeyFile')),
+  textSetting('tls-ca-cert-file', 'file', 'trusted CA certificates', undefined, toServerOption('tlsCaCertFile')),
   {
-    ...choice(
+    ...choiceSetting(
       'tls-auth-clients',
       'whether clients need a certificate on the TLS port',
       'yes',
       ['yes', 'no', 'optional'],
-      option('tlsAuthClients'),
+      toServerOption('tlsAuthClients'),
     ),
-    takes: 'need',
+    valueName: 'need',
   },
-  onOff(
+  booleanSetting(
     'tls-cluster',
     'use mutual TLS between members; each certificate must contain the name of its node',
-    option('tlsCluster'),
+    toServerOption('tlsCluster'),
   ),
-  text(
+  textSetting(
     'tls-cluster-ca-cert-file',
     'file',
     'CA certificates trusted for other members; defaults to --tls-ca-cert-file',
     undefined,
-    option('tlsClusterCaCertFile'),
+    toServerOption('tlsClusterCaCertFile'),
   ),
-  whole(
+  integerSetting(
     'tls-connection-rate',
     'maximum new TLS handshakes per second; additional clients wait',
     DEFAULT_TLS_CONNECTION_RATE,
     [1, 1_000_000],
-    option('tlsConnectionRate'),
+    toServerOption('tlsConnectionRate'),
   ),
 ];
 

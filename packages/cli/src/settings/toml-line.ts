@@ -3,10 +3,10 @@ import { stringify } from 'smol-toml';
 import type { Setting } from './setting.ts';
 
 /** Returns the TOML line for a setting. `text` is the value as it would be written on the command line. */
-export function tomlLine({ name, native }: Setting, text: string): string {
+export function tomlLine({ name, tomlType }: Setting, text: string): string {
   const isBare =
-    (native === 'switch' && /^(true|false)$/.test(text)) ||
-    (native === 'number' && /^(0|[1-9]\d*)(\.\d+)?$/.test(text));
+    (tomlType === 'switch' && /^(true|false)$/.test(text)) ||
+    (tomlType === 'number' && /^(0|[1-9]\d*)(\.\d+)?$/.test(text));
   return `${name} = ${isBare ? text : quoted(text)}`;
 }
 

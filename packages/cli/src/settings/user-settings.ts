@@ -1,19 +1,19 @@
 /** The settings of `torc start` for users and passwords. See `docs/operating/security.md`. */
 import { DamageError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
-import { usersAtStart } from '@torc/server/open-users';
+import { previewUsers } from '@torc/server/open-users';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { InvalidArgumentError } from 'commander';
-import { option, secret, text, type Setting, type StartOptions } from './setting.ts';
+import { toServerOption, secretSetting, textSetting, type Setting, type StartOptions } from './setting.ts';
 import { SettingsError } from './settings-error.ts';
 
 export const USER_SETTINGS: readonly Setting[] = [
-  secret(
+  secretSetting(
     'requirepass',
     'password of the default user; accepted only from the environment or a file, because flags are visible in ps',
-    option('requirepass'),
+    toServerOption('requirepass'),
   ),
-  text(
+  textSetting(
     'requirepass-file',
     'file',
     'file that contains the password of the default user; overrides requirepass',
@@ -22,13 +22,19 @@ export const USER_SETTINGS: readonly Setting[] = [
       requirepass: passwordIn(path),
     }),
   ),
-  text('aclfile', 'file', 'file of users and their permissions, in Redis ACL syntax', undefined, option('aclFile')),
+  textSetting(
+    'aclfile',
+    'file',
+    'file of users and their permissions, in Redis ACL syntax',
+    undefined,
+    toServerOption('aclFile'),
+  ),
 ];
 
 /** Validates the ACL file. Throws a `SettingsError` that lists the invalid lines. */
-export function requireAclFile({ aclFile, dataDirectory = '' }: StartOptions): void {
+export function validateAclFile({ aclFile, dataDirectory = '' }: StartOptions): void {
   try {
-    if (aclFile !== undefined) usersAtStart({ aclFile, dataDirectory });
+    if (aclFile !== undefined) previewUsers({ aclFile, dataDirectory });
   } catch (error) {
     // Ignore a corrupt file here. The error is reported later, when the node starts, together with advice on fixing it.
     if (error instanceof DamageError) return;

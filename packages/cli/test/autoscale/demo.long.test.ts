@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
-const place = new Place();
+const place = new ShellSandbox();
 after(() => place.remove());
 
 function folderOf({ output }: RunningTorc): string {
@@ -18,7 +18,7 @@ async function assertNoNodeRuns(port: number): Promise<void> {
 }
 
 test('the demo adds nodes as load rises and removes them as it falls, with no failed or lost request', async (t) => {
-  const port = await freeRow(5);
+  const port = await freePortRange(5);
   const demo = await place.start(/Starting three nodes/, 'autoscale', 'demo', '--port', String(port));
   t.after(() => rmSync(folderOf(demo), { recursive: true, force: true }));
   assert.equal(await demo.ended, 0, demo.output);
@@ -33,7 +33,7 @@ test('the demo adds nodes as load rises and removes them as it falls, with no fa
 });
 
 test('stopping the demo while a node is starting leaves no process or directory behind', async () => {
-  const port = await freeRow(5);
+  const port = await freePortRange(5);
   const demo = await place.start(/add auto-1/, 'autoscale', 'demo', '--port', String(port));
   assert.equal(await demo.stop(), 1, demo.output);
   assert.ok(!existsSync(folderOf(demo)));

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { Archive, newId } from '../../src/backup/archive.ts';
+import { BackupArchive, newBackupId } from '../../src/backup/archive.ts';
 import { BackupError } from '../../src/backup/backup-error.ts';
 import { BackupFolder } from '../../src/backup/backup-folder.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
-import { manifestBytes, parseManifest, partsOf, sha256Of } from '../../src/backup/manifest.ts';
+import { encodeManifest, parseManifest, partsOf, sha256Of } from '../../src/backup/manifest.ts';
 import { prune } from '../../src/backup/prune.ts';
 import { listBackups } from '../../src/backup/summary.ts';
 import type { StoredFile } from '../../src/backup/target.ts';
@@ -16,16 +16,16 @@ import { MemoryTarget } from './memory-target.ts';
 const fixture = new DirectoryTarget(fileURLToPath(new URL('../fixtures/backup-1', import.meta.url)));
 const files = new Map<string, Uint8Array>();
 for (const { name } of await fixture.list(/./)) files.set(name, (await fixture.get(name)) as Uint8Array);
-const [full = '', incremental = ''] = (await new Archive(fixture).folders()).map(({ id }) => id);
+const [full = '', incremental = ''] = (await new BackupArchive(fixture).folders()).map(({ id }) => id);
 const HOUR_MS = 3_600_000;
 const KEEP_ONE = { keep: 1, isDryRun: false, nowMs: HOUR_MS };
 
-function copy(): { target: MemoryTarget; archive: Archive } {
+function copy(): { target: MemoryTarget; archive: BackupArchive } {
   const target = new MemoryTarget(files);
-  return { target, archive: new Archive(target) };
+  return { target, archive: new BackupArchive(target) };
 }
 
-async function problemsOf(archive: Archive, id?: string): Promise<string> {
+async function problemsOf(archive: BackupArchive, id?: string): Promise<string> {
   try {
     return (await findDamage(archive, (await archive.choose(id)).shares, () => {})).join('\n');
   } catch (error) {
@@ -82,7 +82,7 @@ describe('verifying a backup', () => {
   });
 
   test('rejects a manifest with a newer format version', async () => {
-    const [, json] = Buffer.from(manifestBytes(await copy().archive.choose(full)))
+    const [, json] = Buffer.from(encodeManifest(await copy().archive.choose(full)))
       .toString()
       .split('\n');
     const body = `torc backup 2\n${json}\n`;
@@ -98,8 +98,8 @@ describe('finishing a backup', () => {
         if (name.endsWith('/manifest')) throw new BackupError('the sync failed');
       }
     })(files);
-    const archive = new Archive(target);
-    const folder = new BackupFolder(archive, newId(await archive.folders(), 0), assert.fail);
+    const archive = new BackupArchive(target);
+    const folder = new BackupFolder(archive, newBackupId(await archive.folders(), 0), assert.fail);
     const filling = folder.fill(async () => {
       await archive.write(folder.nextPartName('data'), []);
       return { ...(await archive.manifest(full)), id: folder.id };
@@ -110,7 +110,7 @@ describe('finishing a backup', () => {
 
   test('writes no manifest if a file of the base backup was deleted meanwhile', async () => {
     const { archive, target } = copy();
-    const folder = new BackupFolder(archive, newId(await archive.folders(), 0), assert.fail);
+    const folder = new BackupFolder(archive, newBackupId(await archive.folders(), 0), assert.fail);
     const filling = folder.fill(async () => {
       await target.delete(`${full}/000001.data`);
       return { ...(await archive.manifest(incremental)), id: folder.id };
@@ -137,9 +137,9 @@ describe('pruning backups', () => {
 
   test("keeps another store's backups with their files, unless told to include them", async () => {
     const { archive, target } = copy();
-    const id = newId(await archive.folders(), 0);
+    const id = newBackupId(await archive.folders(), 0);
     const ofOtherStore = { ...(await archive.manifest(incremental)), id, storeId: 1, shares: [] };
-    await target.put(`${id}/manifest`, [manifestBytes(ofOtherStore)]);
+    await target.put(`${id}/manifest`, [encodeManifest(ofOtherStore)]);
     const report = { kept: [id], ofOtherStores: [full, incremental], deleted: [], freedBytes: 0 };
     assert.deepEqual(await prune(archive, KEEP_ONE), report);
     assert.equal(target.files.size, 7);
@@ -149,7 +149,7 @@ describe('pruning backups', () => {
 
   test('deletes nothing while a backup runs, and deletes one that was abandoned', async () => {
     const { archive, target } = copy();
-    const id = newId(await archive.folders(), 0);
+    const id = newBackupId(await archive.folders(), 0);
     assert.ok(id > incremental, 'an id ascends even if the clock is behind');
     await target.put(`${id}/running`, []);
     await assert.rejects(prune(archive, { ...KEEP_ONE, nowMs: 1000 }), /is running/);
@@ -165,7 +165,7 @@ describe('pruning backups', () => {
         return (await super.list(folders)).filter(({ name }) => listings > 1 || name !== `${full}/manifest`);
       }
     })(files);
-    await assert.rejects(prune(new Archive(target), { ...KEEP_ONE, keep: 2 }), /are changing/);
+    await assert.rejects(prune(new BackupArchive(target), { ...KEEP_ONE, keep: 2 }), /are changing/);
     assert.equal(target.files.size, 6);
   });
 

@@ -6,45 +6,45 @@ import { ErrorReply, type Reply, textOf } from '@torc/testkit/clients/reply-read
 /** 2100-01-01. */
 const FAR_MS = '4102444800000';
 
-export type Words = readonly (string | Buffer)[];
+export type CommandArguments = readonly (string | Buffer)[];
 
 /** Runs commands in one pipeline, and asserts that none fails. */
-export async function send(port: number, ...commands: readonly Words[]): Promise<Reply[]> {
+export async function sendCommands(port: number, ...commands: readonly CommandArguments[]): Promise<Reply[]> {
   using client = await RawClient.connect(port);
   const replies = await Promise.all(commands.map((words) => client.command(...words)));
   for (const reply of replies) assert.ok(!(reply instanceof ErrorReply), textOf(reply).slice(0, 300));
   return replies;
 }
 
-export function times<T>(count: number, make: (index: number) => T): T[] {
+export function arrayOf<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => make(index));
 }
 
 /** Commands for every type. From a `size` of about 200 on, the large collections have pages. */
-export function everyType(size: number): Words[] {
+export function commandsForEveryType(size: number): CommandArguments[] {
   const padded = (index: number): string => String(index).padEnd(40, '.');
   return [
-    ...times(size, (index) => ['SET', `string:${index}`, padded(index)]),
+    ...arrayOf(size, (index) => ['SET', `string:${index}`, padded(index)]),
     ['SET', Buffer.from([0, 255, 13, 10]), Buffer.from([254, 0])],
     ['SET', '', ''],
     ['SET', 'expiring', 'x', 'PXAT', FAR_MS],
     ['HSET', 'small', 'a', '1', 'b', '2'],
-    ['HSET', 'hash', 'long', 'x'.repeat(3000), ...times(size, (index) => [`f${index}`, padded(index)]).flat()],
+    ['HSET', 'hash', 'long', 'x'.repeat(3000), ...arrayOf(size, (index) => [`f${index}`, padded(index)]).flat()],
     ['HPEXPIREAT', 'hash', FAR_MS, 'FIELDS', '1', 'f1'],
-    ['RPUSH', 'list', ...times(3 * size, padded)],
+    ['RPUSH', 'list', ...arrayOf(3 * size, padded)],
     ['LTRIM', 'list', String(size), '-1'],
-    ['SADD', '{set}old', ...times(size, padded)],
+    ['SADD', '{set}old', ...arrayOf(size, padded)],
     ['RENAME', '{set}old', '{set}new'],
-    ['ZADD', 'zset', ...times(size, (index) => [String(index / 4), padded(index)]).flat()],
+    ['ZADD', 'zset', ...arrayOf(size, (index) => [String(index / 4), padded(index)]).flat()],
     ['PEXPIREAT', 'zset', FAR_MS],
-    ...times(size / 4, (index) => ['XADD', 'stream', `${index + 1}-0`, 'field', padded(index)]),
+    ...arrayOf(size / 4, (index) => ['XADD', 'stream', `${index + 1}-0`, 'field', padded(index)]),
     ['XGROUP', 'CREATE', 'stream', 'group', '0'],
     ['XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', '3', 'STREAMS', 'stream', '>'],
   ];
 }
 
 /** Returns the type, expiry and value of every key, by `database key`. */
-export async function contentsOf(port: number, databases: readonly number[] = [0, 1]): Promise<Map<string, string>> {
+export async function readAllKeys(port: number, databases: readonly number[] = [0, 1]): Promise<Map<string, string>> {
   const contents = new Map<string, string>();
   using client = await RawClient.connect(port);
   for (const db of databases) {
@@ -63,13 +63,13 @@ export async function contentsOf(port: number, databases: readonly number[] = [0
 }
 
 /** Like `assert.deepEqual`, but it names the keys that differ instead of printing megabytes. */
-export function assertSame(actual: ReadonlyMap<string, string>, expected: ReadonlyMap<string, string>): void {
+export function assertSameContents(actual: ReadonlyMap<string, string>, expected: ReadonlyMap<string, string>): void {
   const keys = new Set([...actual.keys(), ...expected.keys()]);
   assert.deepEqual([...keys].filter((key) => actual.get(key) !== expected.get(key)).slice(0, 10), []);
 }
 
-function readsOf(type: string, key: Buffer): Words[] {
-  const reads: Record<string, Words[]> = {
+function readsOf(type: string, key: Buffer): CommandArguments[] {
+  const reads: Record<string, CommandArguments[]> = {
     string: [['GET', key]],
     hash: [
       ['HGETALL', key],

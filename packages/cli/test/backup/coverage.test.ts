@@ -1,14 +1,14 @@
 /** Checks the test that keeps a backup with a gap or an overlap from being completed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Share } from '@torc/server/backup/share';
-import { coversExactly } from '../../src/backup/coverage.ts';
+import type { BackupPartition } from '@torc/server/backup/backup-partition';
+import { coversKeyRangeExactly } from '../../src/backup/coverage.ts';
 
-const share = (first: number, last: number, ...databases: number[]): Share => ({ databases, first, last });
+const share = (first: number, last: number, ...databases: number[]): BackupPartition => ({ databases, first, last });
 const WHOLE = share(0, 99, 0, 1);
 
 test('key ranges of different sizes and databases cover the key space in any order', () => {
-  assert.ok(coversExactly([share(50, 99, 0), share(0, 99, 1), share(25, 49, 0), share(0, 24, 0)], WHOLE));
+  assert.ok(coversKeyRangeExactly([share(50, 99, 0), share(0, 99, 1), share(25, 49, 0), share(0, 24, 0)], WHOLE));
 });
 
 test('the coverage check fails if key ranges leave a gap, overlap, or exceed the key space', () => {
@@ -22,5 +22,5 @@ test('the coverage check fails if key ranges leave a gap, overlap, or exceed the
     'further positions': [share(0, 199, 0, 1)],
     'a further database': [share(0, 99, 0, 1, 2)],
   };
-  for (const [name, pieces] of Object.entries(cases)) assert.ok(!coversExactly(pieces, WHOLE), name);
+  for (const [name, pieces] of Object.entries(cases)) assert.ok(!coversKeyRangeExactly(pieces, WHOLE), name);
 });

@@ -1,7 +1,7 @@
 /** A target whose files are in memory, and were all modified at time 0. */
-import type { StoredFile, Target } from '../../src/backup/target.ts';
+import type { StoredFile, BackupTarget } from '../../src/backup/target.ts';
 
-export class MemoryTarget implements Target {
+export class MemoryTarget implements BackupTarget {
   readonly location = 'memory';
   readonly files: Map<string, Uint8Array>;
 

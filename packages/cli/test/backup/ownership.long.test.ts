@@ -4,16 +4,16 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
-import { Place } from '@torc/testkit/processes/running-torc';
-import { Archive } from '../../src/backup/archive.ts';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { BackupArchive } from '../../src/backup/archive.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
-import { manifestBytes } from '../../src/backup/manifest.ts';
-import { NodeLink } from '../../src/backup/node-link.ts';
+import { encodeManifest } from '../../src/backup/manifest.ts';
+import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { backupCommand } from '../../src/commands/backup.ts';
-import { send } from './contents.ts';
+import { sendCommands } from './contents.ts';
 
 describe('a backup location shared by a store and its restored copy', { timeout: 600_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let original = 0;
   let first: string[] = [];
 
@@ -23,7 +23,8 @@ describe('a backup location shared by a store and its restored copy', { timeout:
     return ran.text + ran.err;
   }
 
-  const archiveAt = (location: string): Archive => new Archive(new DirectoryTarget(join(place.folder, location)));
+  const archiveAt = (location: string): BackupArchive =>
+    new BackupArchive(new DirectoryTarget(join(place.folder, location)));
   const idsIn = async (location: string): Promise<string[]> =>
     (await archiveAt(location).folders()).filter(({ state }) => state === 'complete').map(({ id }) => id);
   const copyTo = (location: string): void =>
@@ -32,14 +33,14 @@ describe('a backup location shared by a store and its restored copy', { timeout:
   async function restoredAndFlushed(location: string): Promise<number> {
     const copy = await place.node();
     await torc(`restore ${location}`, copy);
-    await send(copy, ['FLUSHALL']);
+    await sendCommands(copy, ['FLUSHALL']);
     return copy;
   }
 
   before(async () => {
     original = await place.node();
     for (const value of ['1', '2']) {
-      await send(original, ['SET', 'key', value]);
+      await sendCommands(original, ['SET', 'key', value]);
       await torc('create first', original);
     }
     first = await idsIn('first');
@@ -70,9 +71,9 @@ describe('a backup location shared by a store and its restored copy', { timeout:
   test('is not pruned if the node at the default address is the copy', async (context) => {
     copyTo('nightly');
     const port = await restoredAndFlushed('nightly');
-    const plan = await new NodeLink({ host: '127.0.0.1', port, credentials: {} }).firstPlan();
+    const plan = await new NodeConnections({ host: '127.0.0.1', port, credentials: {} }).firstPlan();
     // The copy stands in for the node at the default address, which a test must not connect to.
-    context.mock.method(NodeLink.prototype, 'firstPlan', async () => plan);
+    context.mock.method(NodeConnections.prototype, 'firstPlan', async () => plan);
     const stderr = context.mock.method(process.stderr, 'write', () => true);
     context.after(() => (process.exitCode = 0));
     await backupCommand().parseAsync(['prune', join(place.folder, 'nightly'), '--keep', '1'], { from: 'user' });
@@ -85,7 +86,7 @@ describe('a backup location shared by a store and its restored copy', { timeout:
     const archive = archiveAt('old');
     for (const id of first) {
       const { originalStoreId: _, ...manifest } = await archive.manifest(id);
-      await archive.target.put(`${id}/manifest`, [manifestBytes(manifest)]);
+      await archive.target.put(`${id}/manifest`, [encodeManifest(manifest)]);
     }
     const copy = await restoredAndFlushed('old');
     await torc('create old', copy);

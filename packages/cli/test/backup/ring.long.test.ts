@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, textOf } from '@torc/testkit/clients/reply-reader';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { Archive } from '../../src/backup/archive.ts';
+import { BackupArchive } from '../../src/backup/archive.ts';
 import { BackupCreation } from '../../src/backup/create.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
-import { NodeLink } from '../../src/backup/node-link.ts';
-import { Restoration } from '../../src/backup/restore.ts';
-import { assertSame, contentsOf, everyType, send, times } from './contents.ts';
+import { NodeConnections } from '../../src/backup/node-connections.ts';
+import { BackupRestore } from '../../src/backup/restore.ts';
+import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, arrayOf } from './contents.ts';
 
 const ACCOUNTS = 12;
 const TOTAL = 1000;
@@ -21,7 +21,7 @@ const TRANSFER = "redis.call('decr', KEYS[1]) redis.call('rpush', KEYS[3], ARGV[
 const SIBLINGS = ['--bucket', 'db2:siblings'];
 
 describe('torc backup on a ring', { timeout: 600_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   const store = join(place.folder, 'store');
   let source: TorcRing;
   /** The keys that the load does not touch. */
@@ -38,25 +38,33 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
   });
 
   async function assertRestored(port: number): Promise<Map<string, string>> {
-    const contents = await contentsOf(port);
-    assertSame(new Map([...contents].filter(([key]) => !key.includes('{account'))), resting);
-    for (const [account, least] of acknowledged.entries()) {
+    const contents = await readAllKeys(port);
+    assertSameContents(new Map([...contents].filter(([key]) => !key.includes('{account'))), resting);
+    for (const [account, minMoved] of acknowledged.entries()) {
       const [from, to, log] = keysOf(account);
-      const replies = await send(port, ['GET', from], ['GET', to], ['LLEN', log]);
+      const replies = await sendCommands(port, ['GET', from], ['GET', to], ['LLEN', log]);
       const [left = 0, moved = 0, logged] = replies.map((reply) => Number(textOf(reply)));
       assert.deepEqual([left + moved, logged], [TOTAL, moved]);
-      assert.ok(moved >= least, `account ${account} has ${moved} of ${least} acknowledged transfers`);
+      assert.ok(moved >= minMoved, `account ${account} has ${moved} of ${minMoved} acknowledged transfers`);
     }
     return contents;
   }
 
   test('a backup under load survives the death of a leader whose snapshot it is reading', async () => {
     const { port } = source.node(1);
-    const huge = times(8, () => ['RPUSH', 'huge', ...times(1000, (index) => String(index).padEnd(500, '-'))]);
-    await send(port, ...everyType(400), ['SELECT', '1'], ...everyType(400), ...huge, ['RENAME', 'hash', 'moved']);
-    await send(port, ['SELECT', '2'], ...['old', 'new'].map((value) => ['TORC.PUT', 'cart', value, 'CONTEXT', '01']));
-    resting = await contentsOf(port);
-    await send(port, ...times(ACCOUNTS, (account) => ['SET', keysOf(account)[0], String(TOTAL)]));
+    const huge = arrayOf(8, () => ['RPUSH', 'huge', ...arrayOf(1000, (index) => String(index).padEnd(500, '-'))]);
+    await sendCommands(port, ...commandsForEveryType(400), ['SELECT', '1'], ...commandsForEveryType(400), ...huge, [
+      'RENAME',
+      'hash',
+      'moved',
+    ]);
+    await sendCommands(
+      port,
+      ['SELECT', '2'],
+      ...['old', 'new'].map((value) => ['TORC.PUT', 'cart', value, 'CONTEXT', '01']),
+    );
+    resting = await readAllKeys(port);
+    await sendCommands(port, ...arrayOf(ACCOUNTS, (account) => ['SET', keysOf(account)[0], String(TOTAL)]));
 
     // The node to kill leads database 1, which takes several batches. The clients use another one.
     const { databases } = JSON.parse((await place.sh('torc db --json', port)).text) as {
@@ -71,14 +79,14 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
       async () => load.counts.every((count) => count > 5) || undefined,
     );
     acknowledged = [...load.counts];
-    const link = new (class extends NodeLink {
-      override async read(...[share, words]: Parameters<NodeLink['read']>): ReturnType<NodeLink['read']> {
+    const link = new (class extends NodeConnections {
+      override async read(...[share, words]: Parameters<NodeConnections['read']>): ReturnType<NodeConnections['read']> {
         if (share.databases.includes(1) && words[5] === '2' && victim.isRunning) await victim.kill();
         return super.read(share, words);
       }
     })({ host: '127.0.0.1', port: entry, credentials: {} });
     try {
-      await new BackupCreation(link, new Archive(new DirectoryTarget(store)), {
+      await new BackupCreation(link, new BackupArchive(new DirectoryTarget(store)), {
         isFull: false,
         note: assert.fail,
       }).run();
@@ -91,44 +99,47 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
 
   test('a backup is restored into a standalone node, and into five nodes while one is killed', async () => {
     await using five = await TorcRing.start(5, undefined, '--partitions', '128', ...SIBLINGS);
-    const archive = new Archive(new DirectoryTarget(store));
+    const archive = new BackupArchive(new DirectoryTarget(store));
     let entry = five.node(1).port;
     let unfinished = 0;
     const options = { databases: undefined, existing: 'refuse', keepsLayouts: false } as const;
     // The layouts are set first, so that the leader of database 1 is known, and the restore can use another node.
     assert.equal((await place.sh('torc db unshard 1', entry)).code, 0);
     const victim = await until('database 1 has a leader', 60_000, async () => {
-      await send(entry, ['SELECT', '1'], ['GET', 'x']);
-      const listed = JSON.parse(textOf((await send(entry, ['TORC.DB', 'LIST']))[0])) as { leader: string | null }[];
+      await sendCommands(entry, ['SELECT', '1'], ['GET', 'x']);
+      const listed = JSON.parse(textOf((await sendCommands(entry, ['TORC.DB', 'LIST']))[0])) as {
+        leader: string | null;
+      }[];
       return five.nodes[Number(listed[1]?.leader?.slice(1)) - 1];
     });
     entry = five.ports.find((one) => one !== victim.port) ?? 0;
-    const link = new (class extends NodeLink {
-      override async ask(words: Parameters<NodeLink['ask']>[0]): ReturnType<NodeLink['ask']> {
+    const link = new (class extends NodeConnections {
+      override async ask(words: Parameters<NodeConnections['ask']>[0]): ReturnType<NodeConnections['ask']> {
         const reply = await super.ask(words);
         if (words[1] === 'RESTORE' && words[2] === '1' && reply !== 0 && (unfinished += 1) === 5) await victim.kill();
         return reply;
       }
     })({ host: '127.0.0.1', port: entry, credentials: {} });
-    await new Restoration(link, archive, await archive.choose(undefined), options)
+    await new BackupRestore(link, archive, await archive.choose(undefined), options)
       .write(() => {})
       .finally(() => link.close());
     assert.equal(victim.isRunning, false);
-    await five.failedOver();
+    await five.waitForFailover();
     const restored = await assertRestored(entry);
 
-    const versions = async (): Promise<string> => textOf((await send(entry, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]);
+    const versions = async (): Promise<string> =>
+      textOf((await sendCommands(entry, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]);
     assert.match(await versions(), /\bnew\b.*\bold\b/s);
-    await send(entry, ['SELECT', '2'], ['SET', 'cart', 'merged']);
+    await sendCommands(entry, ['SELECT', '2'], ['SET', 'cart', 'merged']);
     assert.doesNotMatch(await versions(), /\b(new|old)\b/);
 
-    const alone = await place.node();
+    const standalone = await place.node();
     assert.match(
-      (await place.sh('torc backup restore store', alone)).err,
+      (await place.sh('torc backup restore store', standalone)).err,
       /database 2 has the conflict rule "siblings"/,
     );
-    assert.equal((await place.sh('torc backup restore store --databases 0,1', alone)).code, 0);
-    assertSame(await assertRestored(alone), restored);
+    assert.equal((await place.sh('torc backup restore store --databases 0,1', standalone)).code, 0);
+    assertSameContents(await assertRestored(standalone), restored);
   });
 
   test('a restore gives the target ring the database layouts of the backup', async () => {
@@ -143,11 +154,11 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
   test('a leader opens no snapshot without a majority, and undelivered hints cause exit code 1', async () => {
     const [survivor, other] = source.nodes.filter(({ isRunning }) => isRunning);
     assert.ok(survivor !== undefined && other !== undefined);
-    await source.failedOver();
+    await source.waitForFailover();
     using client = await RawClient.connect(survivor.port);
     process.kill(other.pid, 'SIGSTOP');
     const opened = await Promise.all(
-      times(16, (index) => client.command('TORC.BACKUP', 'OPEN', '0', String(index * 2 ** 28))),
+      arrayOf(16, (index) => client.command('TORC.BACKUP', 'OPEN', '0', String(index * 2 ** 28))),
     );
     process.kill(other.pid, 'SIGCONT');
     assert.deepEqual(
@@ -182,12 +193,12 @@ function keysOf(account: number): [from: string, to: string, log: string] {
 
 /** Runs transfers in every account until it is stopped. */
 class Transfers {
-  readonly counts = times(ACCOUNTS, () => 0);
+  readonly counts = arrayOf(ACCOUNTS, () => 0);
   readonly #running: Promise<unknown>;
   #isStopped = false;
 
   constructor(port: number) {
-    this.#running = Promise.all(times(ACCOUNTS, (account) => this.#transfer(port, account)));
+    this.#running = Promise.all(arrayOf(ACCOUNTS, (account) => this.#transfer(port, account)));
   }
 
   async stop(): Promise<void> {

@@ -6,16 +6,16 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { until } from '@torc/testkit/until';
 import { inParallel } from '../../src/backup/in-parallel.ts';
 import { S3Target } from '../../src/backup/s3-target.ts';
-import { assertSame, contentsOf, everyType, send, times } from './contents.ts';
+import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, arrayOf } from './contents.ts';
 
 const minio = process.env['TORC_MINIO'];
 
 test('stores backups in S3', { skip: minio === undefined && 'needs minio: set TORC_MINIO' }, async (context) => {
-  const place = new Place();
+  const place = new ShellSandbox();
   const torc = async (
     line: string,
     port: number,
@@ -27,7 +27,7 @@ test('stores backups in S3', { skip: minio === undefined && 'needs minio: set TO
     return ran.text + ran.err;
   };
   const [source, target] = [await place.node(), await place.node()];
-  await send(source, ...everyType(400));
+  await sendCommands(source, ...commandsForEveryType(400));
   const [port = 0, consolePort = 0] = await freePorts(2);
   mkdirSync(join(place.folder, 'minio', 'bucket'), { recursive: true });
   const env = {
@@ -63,14 +63,14 @@ test('stores backups in S3', { skip: minio === undefined && 'needs minio: set TO
   };
   const location = "'s3://bucket/my torc/'";
   await torc(`create ${location}`, source, 0, s3);
-  await send(source, ['DEL', 'list']);
+  await sendCommands(source, ['DEL', 'list']);
   await torc(`create ${location}`, source, 0, s3);
   assert.match(await torc(`prune ${location} --keep 1`, source, 0, s3), /^deleted \S+Z-\S+\n.*keeping 1 backup/);
   await torc(`restore ${location}`, target, 0, s3);
-  assertSame(await contentsOf(target), await contentsOf(source));
+  assertSameContents(await readAllKeys(target), await readAllKeys(source));
   // A listing has at most 1,000 objects per page.
   const many = new S3Target('s3://bucket/many', s3);
-  await inParallel(times(1100, String), 8, (name) => many.put(`folder/${name}`, [Buffer.from(name)]));
+  await inParallel(arrayOf(1100, String), 8, (name) => many.put(`folder/${name}`, [Buffer.from(name)]));
   assert.equal((await many.list(/./)).length, 1100);
   assert.match(await torc('list s3://absent', 1, 1, s3), /bucket of s3:\/\/absent does not exist/);
   assert.match(await torc(`list ${location}`, 1, 1, { ...s3, AWS_SECRET_ACCESS_KEY: 'wrong' }), /check the AWS_\* var/);

@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { Place, type Ran } from '@torc/testkit/processes/running-torc';
-import { assertSame, contentsOf, everyType, send, times } from './contents.ts';
+import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, arrayOf } from './contents.ts';
 
 const FIXTURE = fileURLToPath(new URL('../fixtures/backup-1', import.meta.url));
 const LIBRARY = "#!lua name=lib\nredis.register_function('greet', function() return 'grüß' end)";
@@ -21,7 +21,7 @@ interface Created {
 }
 
 describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let [source, target, metricsPort] = [0, 0, 0];
   let first: Created;
   let original: Map<string, string>;
@@ -36,67 +36,74 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     [metricsPort = 0] = await freePorts(1);
     [source, target] = [await place.node('--metrics-port', String(metricsPort)), await place.node()];
     const noise = (seed: number): Buffer => createHash('shake256', { outputLength: 2000 }).update(`${seed}`).digest();
-    const bulk = times(2000, (index) => ['SET', `bulk:${index}`, noise(index)]);
-    const huge = ['RPUSH', 'huge', ...times(4000, (index) => String(index).padEnd(400, '-'))];
-    await send(source, ...everyType(400), ...bulk, huge, ['SELECT', '1'], ...everyType(8));
-    await send(
+    const bulk = arrayOf(2000, (index) => ['SET', `bulk:${index}`, noise(index)]);
+    const huge = ['RPUSH', 'huge', ...arrayOf(4000, (index) => String(index).padEnd(400, '-'))];
+    await sendCommands(
+      source,
+      ...commandsForEveryType(400),
+      ...bulk,
+      huge,
+      ['SELECT', '1'],
+      ...commandsForEveryType(8),
+    );
+    await sendCommands(
       source,
       ['FUNCTION', 'LOAD', Buffer.from(LIBRARY)],
       ['ACL', 'SETUSER', 'app', 'on', '>pw', '(~a* +get)'],
     );
-    original = await contentsOf(source);
+    original = await readAllKeys(source);
     first = JSON.parse(await torc('create store --json', source)) as Created;
   });
   after(() => place.remove());
 
   test('restores every type, users and functions', async () => {
     assert.match(await torc('restore store', target), new RegExp(`: ${original.size.toLocaleString('en-US')} keys\n$`));
-    assertSame(await contentsOf(target), original);
-    assert.deepEqual(await send(target, ['ACL', 'LIST']), await send(source, ['ACL', 'LIST']));
-    assert.equal(String((await send(target, ['FCALL', 'greet', '0']))[0] as Buffer), 'grüß');
+    assertSameContents(await readAllKeys(target), original);
+    assert.deepEqual(await sendCommands(target, ['ACL', 'LIST']), await sendCommands(source, ['ACL', 'LIST']));
+    assert.equal(String((await sendCommands(target, ['FCALL', 'greet', '0']))[0] as Buffer), 'grüß');
     assert.equal(statSync(join(place.folder, 'store', first.id, 'manifest')).mode & 0o777, 0o600);
   });
 
   test('refuses a target with keys; --resume keeps them, and --replace overwrites them', async () => {
-    await send(
+    await sendCommands(
       target,
       ['DEL', 'hash', 'string:1'],
       ['RPUSH', 'huge', 'new'],
       ['SET', 'zset', 'new'],
       ['SET', 'own', '1'],
     );
-    await send(target, ['ACL', 'SETUSER', 'app', 'resetpass', '>new']);
-    const changed = await contentsOf(target);
+    await sendCommands(target, ['ACL', 'SETUSER', 'app', 'resetpass', '>new']);
+    const changed = await readAllKeys(target);
     assert.match(await torc('restore store', target, 1), /has keys in database 0, 1, so nothing was restored/);
     assert.match(await torc('restore store --resume', target), /kept the target's own users: app/);
-    assertSame(await contentsOf(target), new Map([...original, ...changed]));
+    assertSameContents(await readAllKeys(target), new Map([...original, ...changed]));
     await torc('restore store --replace', target);
-    assertSame(await contentsOf(target), new Map([...changed, ...original]));
+    assertSameContents(await readAllKeys(target), new Map([...changed, ...original]));
   });
 
   test('an incremental backup records changes and deletes, even after compaction drops the tombstones', async () => {
-    await send(source, ...times(20, (index) => ['SET', `bulk:${index * 100}`, 'changed'.repeat(300)]));
-    await send(
+    await sendCommands(source, ...arrayOf(20, (index) => ['SET', `bulk:${index * 100}`, 'changed'.repeat(300)]));
+    await sendCommands(
       source,
       ['DEL', 'bulk:7', 'zset'],
       ['LSET', 'huge', '2000', 'x'],
       ['LPOP', 'huge', '9'],
       ['SET', 'new', '1'],
     );
-    await send(source, ['RENAME', '{set}new', '{set}newer'], ['SET', 'expired', 'x', 'PX', '1']);
+    await sendCommands(source, ['RENAME', '{set}new', '{set}newer'], ['SET', 'expired', 'x', 'PX', '1']);
     assert.equal((await place.sh('torc compact', source)).code, 0);
     const second = JSON.parse(await torc('create store --json', source)) as Created;
     assert.ok(second.transferredBytes < first.transferredBytes / 20, JSON.stringify([first, second]));
-    await send(source, ['DEL', 'string:5'], ['HDEL', 'hash', 'long']);
+    await sendCommands(source, ['DEL', 'string:5'], ['HDEL', 'hash', 'long']);
     await torc('create store', source);
 
-    await send(target, ['FLUSHALL']);
+    await sendCommands(target, ['FLUSHALL']);
     await torc(`restore store --id ${first.id} --databases 1`, target);
-    assertSame(await contentsOf(target), new Map([...original].filter(([key]) => key.startsWith('1 '))));
+    assertSameContents(await readAllKeys(target), new Map([...original].filter(([key]) => key.startsWith('1 '))));
     assert.match(await torc('prune store --keep 1', source), new RegExp(`deleted ${first.id}\ndeleted ${second.id}\n`));
-    await send(target, ['FLUSHALL']);
+    await sendCommands(target, ['FLUSHALL']);
     await torc('restore store', target);
-    assertSame(await contentsOf(target), await contentsOf(source));
+    assertSameContents(await readAllKeys(target), await readAllKeys(source));
   });
 
   test('a restore reports a damaged file before it writes, and the next backup does not reuse that file', async () => {
@@ -104,9 +111,9 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     const folder = join(place.folder, 'damaged', first.id);
     const file = readdirSync(folder).findLast((name) => name.endsWith('.data')) ?? '';
     appendFileSync(join(folder, file), '!');
-    await send(target, ['FLUSHALL']);
+    await sendCommands(target, ['FLUSHALL']);
     assert.match(await torc('restore damaged', target, 1), new RegExp(`${file} is damaged.*nothing was restored`, 's'));
-    assert.equal((await contentsOf(target)).size, 0);
+    assert.equal((await readAllKeys(target)).size, 0);
     assert.match(await torc('create damaged', source), /lacks files/);
     await torc('verify damaged', 1);
   });
@@ -130,9 +137,9 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
   });
 
   test('restores a stored backup of format version 1', async () => {
-    await send(target, ['FLUSHALL']);
+    await sendCommands(target, ['FLUSHALL']);
     await torc(`restore '${FIXTURE}' --databases 0`, target);
-    const replies = await send(
+    const replies = await sendCommands(
       target,
       ['GET', 'string:1'],
       ['EXISTS', 'string:2'],
@@ -143,7 +150,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
   });
 
   test('TORC.BACKUP RESTORE rejects a batch with an invalid entry, and writes nothing', async () => {
-    await send(target, ['FLUSHALL']);
+    await sendCommands(target, ['FLUSHALL']);
     using client = await RawClient.connect(target);
     const valid = '00000001016b76';
     const cases = [
@@ -175,9 +182,9 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     const [backUp = '', restore = '', user = ''] = [...page.matchAll(/^```\w+\n(.*?)^```$/gms)].map(
       ([, lines]) => lines,
     );
-    await send(source, ['ACL', 'SETUSER', ...user.trim().split(' ').slice(1)]);
-    await send(target, ['FLUSHALL']);
-    const run = (lines: string, environment = {}): Promise<Ran> =>
+    await sendCommands(source, ['ACL', 'SETUSER', ...user.trim().split(' ').slice(1)]);
+    await sendCommands(target, ['FLUSHALL']);
+    const run = (lines: string, environment = {}): Promise<ShellResult> =>
       place.sh(`set -e\n${lines.replace('7379', String(source)).replace('7380', String(target))}`, source, environment);
     const beganSeconds = Date.now() / 1000;
     for (const { code, err } of [

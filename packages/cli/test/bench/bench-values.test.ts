@@ -13,8 +13,8 @@ test('a benchmark value of any size verifies under its own key, and fails under 
     fc.property(number, number, size, (key, write, sizeBytes) => {
       const value = new BenchValues().make(key, write, sizeBytes);
       assert.equal(value.length, sizeBytes);
-      assert.equal(values.wrongIn(key, value), undefined);
-      assert.equal(values.wrongIn(key + 1, value), `its value belongs to key ${key}`);
+      assert.equal(values.findMismatch(key, value), undefined);
+      assert.equal(values.findMismatch(key + 1, value), `its value belongs to key ${key}`);
     }),
     { numRuns: 30 },
   );
@@ -24,8 +24,11 @@ test('a benchmark value fails verification if any byte is changed', () => {
   const value = values.make(7, 12, 200);
   for (let at = 0; at < value.length; at += 1) {
     value[at] = (value[at] as number) ^ 1;
-    assert.notEqual(values.wrongIn(7, value), undefined, `byte ${at}`);
+    assert.notEqual(values.findMismatch(7, value), undefined, `byte ${at}`);
     value[at] = (value[at] as number) ^ 1;
   }
-  assert.equal(values.wrongIn(7, Buffer.from('somebody else wrote this')), 'its value was not written by torc bench');
+  assert.equal(
+    values.findMismatch(7, Buffer.from('somebody else wrote this')),
+    'its value was not written by torc bench',
+  );
 });

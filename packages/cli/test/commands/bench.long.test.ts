@@ -1,7 +1,7 @@
 /** `torc bench` against real nodes: request counts, verification, overload and Ctrl-C. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Place, RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, RunningTorc } from '@torc/testkit/processes/running-torc';
 
 interface Result {
   readonly stopped: boolean;
@@ -15,7 +15,7 @@ interface Result {
 }
 
 describe('torc bench', { timeout: 240_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let port = 0;
 
   async function bench(flags: string): Promise<{ readonly code: number | null; readonly result: Result }> {
@@ -66,8 +66,8 @@ describe('torc bench', { timeout: 240_000 }, () => {
       now = await place.sh('torc info stats --json | jq -r .stats.total_commands_processed', port);
     }
     running.child.kill('SIGINT');
-    await running.says(/^stopped after [\d.]+ s/m);
-    await running.says(/^all +[\d,]+ /m);
+    await running.waitForOutput(/^stopped after [\d.]+ s/m);
+    await running.waitForOutput(/^all +[\d,]+ /m);
     assert.equal(await running.ended, 0);
   });
 

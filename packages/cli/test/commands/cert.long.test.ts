@@ -4,9 +4,9 @@ import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { loadCertificates } from '@torc/server/tls/certificates';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
-const place = new Place();
+const place = new ShellSandbox();
 const path = (name: string): string => join(place.folder, 'certs', name);
 after(() => place.remove());
 

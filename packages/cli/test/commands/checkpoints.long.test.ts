@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
 const pages = ['checkpoints.md', 'upgrade.md']
   .map((name) => readFileSync(new URL(`../../../../docs/operating/${name}`, import.meta.url), 'utf8'))
@@ -14,7 +14,7 @@ const [backUp = '', restore = '', backUpMember = '', restoreMember = '', waitFor
 ].map(([, lines = '']) => lines);
 
 describe("the manual's commands for checkpoints and upgrades", { timeout: 600_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   after(() => place.remove());
 
   /** Runs shell commands from a documentation page, and asserts that each succeeds. */
@@ -31,7 +31,7 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
   }
 
   test("restore a standalone node's keys and users to their state at the backup", async () => {
-    const port = await freeRow(1);
+    const port = await freePortRange(1);
     const start = ['start', '--port', String(port), '--data', join(place.folder, 'data')];
     const node = await place.start(/^torc ready/m, ...start);
     await place.sh('torc put changed "a week before"', port);
@@ -65,7 +65,7 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
   });
 
   test('restore a ring, and restart one member while the others keep running', async () => {
-    const port = await freeRow(3);
+    const port = await freePortRange(3);
     const members = ['n1', 'n2', 'n3'];
     const start = ['dev', '--port', String(port), '--data', join(place.folder, 'data')];
     const ring = await place.start(/^torc cluster ready/m, ...start);

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { DamagePolicy } from '@torc/storage/commit-log/salvage';
 import { Manifest } from '@torc/storage/manifest/manifest';
-import { Place, type Ran, type RunningTorc } from '@torc/testkit/processes/running-torc';
-import { ask } from '../../src/ask-node.ts';
+import { ShellSandbox, type ShellResult, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { askNode } from '../../src/ask-node.ts';
 import { comparisonText } from '../../src/convergence/comparison-text.ts';
 
 const READY = /^torc ready resp=\S+:(\d+)/m;
@@ -18,7 +18,7 @@ const MAX_ID = '18446744073709551615-18446744073709551615';
 
 /** Makes the manifest hide the tables' records whose keys start with this byte: 0 for keys, and 0x40 for pages. */
 async function hideInTables(folder: string, byte: number): Promise<void> {
-  const ports = { disk: new FsDisk(folder), random: new SystemRandom(), probe: SILENT_PROBE };
+  const ports = { disk: new FsDisk(folder), random: new SystemRandom(), probe: NO_OP_PROBE };
   const manifest = Manifest.open(ports, new DamagePolicy(false));
   const holes = [{ from: Uint8Array.of(byte), to: Uint8Array.of(byte + 1) }];
   await manifest.append({ put: [...manifest.contents.tables.values()].map((table) => ({ ...table, holes })) });
@@ -27,12 +27,12 @@ async function hideInTables(folder: string, byte: number): Promise<void> {
 }
 
 describe('CLI commands on collections', { timeout: 240_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let node: RunningTorc;
   let port = 0;
-  const sh = (line: string): Promise<Ran> => place.sh(line, port);
+  const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
   const send = (...words: readonly string[]): Promise<unknown> =>
-    ask(
+    askNode(
       { host: '127.0.0.1', port, credentials: {} },
       words.map((word) => Buffer.from(word)),
     );

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { forgetKey } from '@torc/testkit/processes/forget-key';
+import { eraseKeyFromDisk } from '@torc/testkit/processes/erase-key-from-disk';
 import { memberProcesses } from '../member-processes.ts';
 
 test('converge waits for a lagging node; verify and repair fix a lost record', { timeout: 480_000 }, async (t) => {
@@ -21,7 +21,7 @@ test('converge waits for a lagging node; verify and repair fix a lost record', {
   assert.match(await run(`torc get c --level one --port ${port + 2}`, 0), /^1/);
 
   assert.equal(await back.stop(), 0);
-  await forgetKey(join(place.folder, 'n3'), 'b');
+  await eraseKeyFromDisk(join(place.folder, 'n3'), 'b');
   await start(3);
   await run('torc converge --wait', 0);
   for (const _ of ['it changes nothing', 'so the second one finds the same']) {

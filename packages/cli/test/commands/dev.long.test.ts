@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { logName } from '@torc/storage/commit-log/names';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];
@@ -93,7 +93,7 @@ function torc(...args: readonly string[]): Ended {
 }
 
 test('torc dev starts a ring of three, whose nodes stop on SIGTERM or when it is killed', async () => {
-  const port = await freeRow(NODES.length);
+  const port = await freePortRange(NODES.length);
   // Wait for `torc cluster ready`. The nodes' own `torc ready` lines come too early if they are slow to connect.
   const first = await dev(port, /^torc cluster ready.*\n/m);
   // Write immediately, as a script would: the ring must be usable as soon as that line appears.
@@ -135,7 +135,7 @@ test('the notice of a slow start does not contain the words that scripts wait fo
   // `torc dev` takes this process for n3, so the other nodes never reach that member.
   const lock = await DirectoryLock.acquire(join(data, 'n3'));
   context.after(() => lock.release());
-  const slow = await dev(await freeRow(NODES.length), /still connecting.*\n/, data);
+  const slow = await dev(await freePortRange(NODES.length), /still connecting.*\n/, data);
   slow.child.kill('SIGTERM');
   await once(slow.child, 'exit');
   assert.doesNotMatch(slow.output, /cluster ready/);

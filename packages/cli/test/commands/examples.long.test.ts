@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
 /** Extracts the example commands from a help text in the format of `teach`. */
 function examplesOf(help: string): string[] {
@@ -22,7 +22,7 @@ function examplesOf(help: string): string[] {
 const MAY_FAIL = /^torc del code backup|^eval |^torc dc \w+ east /;
 
 describe('the examples in the help texts', { timeout: 480_000 }, async () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let port = 0;
   /** Port of the first standby node. The examples refer to the two standbys as ports 7382 and 7383. */
   let standbyPort = 0;
@@ -36,7 +36,7 @@ describe('the examples in the help texts', { timeout: 480_000 }, async () => {
   before(async () => {
     port = await place.ring();
     // Create the nodes, directories and keys that the examples refer to.
-    standbyPort = await freeRow(2);
+    standbyPort = await freePortRange(2);
     for (const at of [0, 1]) {
       const flags = `--standby --node n${4 + at} --port ${standbyPort + at} --data n${4 + at}`;
       await place.start(/^torc forming/m, 'start', ...flags.split(' '));
@@ -74,7 +74,7 @@ describe('the examples in the help texts', { timeout: 480_000 }, async () => {
   async function startsAndStops(line: string): Promise<void> {
     const [, command = '', ...args] = line.split(' ');
     const isDev = command === 'dev';
-    const own = isDev ? String(await freeRow(6)) : '0';
+    const own = isDev ? String(await freePortRange(6)) : '0';
     const folder = mkdtempSync(join(place.folder, 'data-'));
     const running = await place.start(
       isDev ? /^torc cluster ready/m : /^torc ready/m,

@@ -1,15 +1,15 @@
 /** Runs the key commands from a shell, against a standalone node and against a ring of three processes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Place, type Ran } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 
 const NODES = ['a standalone node', 'a ring'] as const;
 
 for (const kind of NODES) {
   describe(`key commands on ${kind}`, { timeout: 240_000 }, () => {
-    const place = new Place();
+    const place = new ShellSandbox();
     let port = 0;
-    const sh = (line: string): Promise<Ran> => place.sh(line, port);
+    const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
 
     before(async () => {
       port = await (kind === 'a ring' ? place.ring() : place.node());
@@ -105,7 +105,7 @@ for (const kind of NODES) {
 }
 
 /** Two writes with the same context create two versions. `torc get` returns one, and mentions the other. */
-async function versions(sh: (line: string) => Promise<Ran>): Promise<void> {
+async function versions(sh: (line: string) => Promise<ShellResult>): Promise<void> {
   const first = await sh('torc put both first --level all && torc get both --json');
   const { context } = JSON.parse(first.text.slice(first.text.indexOf('{'))) as { context: string };
   const written = await sh(`torc put both left --context ${context} && torc put both right --context ${context}`);

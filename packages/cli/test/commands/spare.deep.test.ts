@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 interface RingJson {
   readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];
@@ -16,9 +16,9 @@ interface RingJson {
 const KEYS = 'a b c d e f';
 
 test('spare nodes hold the replicas of a killed node until it returns', { timeout: 480_000 }, async (t) => {
-  const place = new Place();
+  const place = new ShellSandbox();
   t.after(() => place.remove());
-  const port = await freeRow(4);
+  const port = await freePortRange(4);
   const peers = [0, 1, 2, 3].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
   const start = (n: number): Promise<RunningTorc> => {
     const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --spare-after 2s --unsharded none`;
@@ -45,7 +45,7 @@ test('spare nodes hold the replicas of a killed node until it returns', { timeou
     await run('torc status', 1),
     /temporarily hold 192 replicas of n4: they move back when that node returns/,
   );
-  await first.says(/replicas-displaced.*n4/);
+  await first.waitForOutput(/replicas-displaced.*n4/);
 
   // Kill a second node. Half of the partitions originally had replicas on both killed nodes.
   third.child.kill('SIGKILL');
@@ -57,11 +57,11 @@ test('spare nodes hold the replicas of a killed node until it returns', { timeou
   assert.deepEqual(replicasOf(await ring()), home);
   assert.match(await run('torc verify', 0), /256 of 256 partitions are identical/);
   // Sums the key counts of all nodes. The sum falls to three per key once the spares have dropped their copies.
-  const copies = async (): Promise<number> => {
+  const storedKeyCount = async (): Promise<number> => {
     const { text } = await place.sh('torc status', port);
     return [...text.matchAll(/^n\d +up(?: +\S+){5} +(\d+) /gm)].reduce((sum, [, keys]) => sum + Number(keys), 0);
   };
-  while ((await copies()) !== 15) await sleep(1000);
+  while ((await storedKeyCount()) !== 15) await sleep(1000);
   await run(`torc get a --level one --port ${port + 3}`, 1);
   assert.match(await run(`torc get f --level one --port ${port + 3}`, 0), /^after/);
 });

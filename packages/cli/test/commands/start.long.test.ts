@@ -4,20 +4,21 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
 describe('torc start', { timeout: 600_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   after(() => place.remove());
 
   test('--help names every setting with its default', async () => {
     const { code, text } = await place.sh('torc start --help');
     assert.equal(code, 0);
     const help = text.replaceAll(/\s+/g, ' ');
-    for (const { name, takes, usual } of ALL_SETTINGS) {
-      assert.ok(help.includes(`--${name} ${takes === undefined ? '' : `<${takes}>`}`), name);
-      const says = typeof usual === 'object' ? usual.says : usual;
-      if (takes !== undefined && says !== undefined) assert.ok(help.includes(`default: ${says})`), `${name}: ${says}`);
+    for (const { name, valueName, defaultValue } of ALL_SETTINGS) {
+      assert.ok(help.includes(`--${name} ${valueName === undefined ? '' : `<${valueName}>`}`), name);
+      const says = typeof defaultValue === 'object' ? defaultValue.description : defaultValue;
+      if (valueName !== undefined && says !== undefined)
+        assert.ok(help.includes(`default: ${says})`), `${name}: ${says}`);
     }
     assert.ok(!text.includes('\u001b'), 'no colours where there is no terminal');
   });

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 test('torc topology lists changes, and replaces voters only with --accept-loss after a majority is lost', {
   timeout: 480_000,
 }, async (t) => {
-  const place = new Place();
+  const place = new ShellSandbox();
   t.after(() => place.remove());
-  const port = await freeRow(3);
+  const port = await freePortRange(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
   const start = (n: number): Promise<RunningTorc> => {
     const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --unsharded none`;

@@ -7,11 +7,18 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RedisProcess } from '@torc/testkit/processes/redis-process';
-import { Place } from '@torc/testkit/processes/running-torc';
-import { Serving } from './serving.ts';
-import { commandsOf, exchangeOf, linesOf, printedBlocks, type PrintedBlock, type PrintedCommand } from './printed.ts';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { ServerCommand } from './server-command.ts';
+import {
+  commandsOf,
+  redisSessionOf,
+  expectedOutputOf,
+  documentedCodeBlocks,
+  type CodeBlock,
+  type DocumentedCommand,
+} from './code-blocks.ts';
 
 /** Commands that are skipped, each with a reason. The test fails if a pattern matches no documented command. */
 const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
@@ -39,11 +46,11 @@ const PEER_OFFSET = 10_000;
 /** The blocks of this page are the steps of one session: the nodes that one block starts serve the following blocks. */
 const TUTORIAL = 'docs/start/tutorial.md';
 
-const blocks = printedBlocks();
-const isInTutorial = ({ at }: PrintedBlock): boolean => at.startsWith(`${TUTORIAL}:`);
+const blocks = documentedCodeBlocks();
+const isInTutorial = ({ at }: CodeBlock): boolean => at.startsWith(`${TUTORIAL}:`);
 
 describe('the README and the manual', { timeout: 900_000 }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let ring = 0;
   /** Counts the code blocks run so far, so that the nodes that npm starts get a separate directory for each block. */
   let started = 0;
@@ -51,7 +58,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
   const httpPorts = new Map<number, number>();
 
   before(async () => {
-    const httpPort = await freeRow(3);
+    const httpPort = await freePortRange(3);
     ring = await place.ring('--sharded', 'none', '--http-port', String(httpPort));
     httpPorts.set(ring, httpPort);
     writeFileSync(join(place.folder, 'torc.toml'), 'memory = "300mb"\n');
@@ -79,8 +86,8 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
     if (block.language === 'redis') test(`the replies at ${block.at} are as shown`, () => runExchange(block));
   }
 
-  async function runExchange(block: PrintedBlock): Promise<void> {
-    const { commands, replies } = exchangeOf(block);
+  async function runExchange(block: CodeBlock): Promise<void> {
+    const { commands, replies } = redisSessionOf(block);
     writeFileSync(join(place.folder, 'commands.txt'), `${commands.join('\n')}\n`);
     const { text, err } = await place.sh(`redis-cli --no-raw -p ${ring} < commands.txt`);
     // redis-cli adds a line with the duration of a slow command.
@@ -89,7 +96,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
   }
 
   /** Gives the commands their own Redis with one key, and an empty node. */
-  async function runImports(commands: readonly PrintedCommand[]): Promise<void> {
+  async function runImports(commands: readonly DocumentedCommand[]): Promise<void> {
     await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0');
     const port = await place.node();
     await place.sh(`redis-cli -p ${redis.port} set moved yes`);
@@ -101,21 +108,21 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
     }
   }
 
-  async function runProgram(block: PrintedBlock): Promise<void> {
+  async function runProgram(block: CodeBlock): Promise<void> {
     writeFileSync(join(place.folder, 'program.mjs'), here(block.lines.join('\n'), ring));
     const { code, text, err } = await place.sh(`'${process.execPath}' --conditions=torc-src program.mjs`);
-    assert.deepEqual([code, text.trim().split('\n')], [0, linesOf(block)], err);
+    assert.deepEqual([code, text.trim().split('\n')], [0, expectedOutputOf(block)], err);
   }
 
   /**
    * Runs commands in order. Servers keep running until the last command ends, and other commands wait until the servers
    * are ready.
    */
-  async function runCommands(commands: readonly PrintedCommand[]): Promise<void> {
-    const own = commands.some(({ command }) => SERVES.test(command)) ? await freeRow(6) : ring;
-    if (own !== ring) httpPorts.set(own, await freeRow(3));
+  async function runCommands(commands: readonly DocumentedCommand[]): Promise<void> {
+    const own = commands.some(({ command }) => SERVES.test(command)) ? await freePortRange(6) : ring;
+    if (own !== ring) httpPorts.set(own, await freePortRange(3));
     started += 1;
-    const servers: Serving[] = [];
+    const servers: ServerCommand[] = [];
     let variables = '';
     /** Replaces `PID` in a command: the process ID that an earlier command printed. */
     let pid = 'PID';
@@ -125,7 +132,7 @@ describe('the README and the manual', { timeout: 900_000 }, () => {
         const port = servers.length > 0 || SERVES.test(command) || /^\w+=\S+$/.test(command) ? own : ring;
         const line = here(command, port).replace(/\bPID\b/, pid);
         if (/^\w+=\S+$/.test(line)) variables += `${line}; `;
-        else if (SERVES.test(command)) servers.push(new Serving(place, variables + line, port));
+        else if (SERVES.test(command)) servers.push(new ServerCommand(place, variables + line, port));
         else {
           await Promise.all(servers.map((server) => server.ready()));
           const { code, text, err } = await place.sh(TAKES_MINUTES.test(command) ? askedForHelp(line) : line, port);

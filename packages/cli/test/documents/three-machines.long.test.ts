@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { Network, noHosts } from '@torc/testkit/processes/hosts';
+import { Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
 const HOSTS = ['db1', 'db2', 'db3'];
@@ -26,7 +26,7 @@ function stepsOf(page: string, heading: string): readonly [prepare: string, star
 }
 
 test("the manual's steps deploy a ring with TLS and a user limited to app:*, and add a node", {
-  skip: noHosts || redisCliMissing,
+  skip: netNamespacesUnavailable || redisCliMissing,
 }, async () => {
   const [prepare, start, use] = stepsOf('deploy.md', 'Three machines');
   await using network = await Network.of([...HOSTS, 'db4', 'laptop']);
@@ -36,7 +36,7 @@ test("the manual's steps deploy a ring with TLS and a user limited to app:*, and
   await laptop.sh(prepare);
   assert.equal(await laptop.sh('stat -c %a *.password users.acl certs/*.key | sort -u'), '600');
   const nodes = HOSTS.map((name) => network.host(name).begin(start));
-  await Promise.all(nodes.map((node) => node.says(/^torc joined/m)));
+  await Promise.all(nodes.map((node) => node.waitForOutput(/^torc joined/m)));
 
   const variables = use.match(/^export .*/gm)?.join('\n');
   const commands = use.split('\n').filter((line) => !line.startsWith('export '));
@@ -55,7 +55,7 @@ test("the manual's steps deploy a ring with TLS and a user limited to app:*, and
   const [certify, standBy, grow] = stepsOf('scaling.md', 'Add a node');
   await laptop.sh(certify);
   const added = network.host('db4').begin(standBy);
-  await added.says(/^torc forming/m);
+  await added.waitForOutput(/^torc forming/m);
   const [add, status] = grow.split('\n');
   await laptop.sh(`${variables}\n${add}`);
   await laptop.eventually(`${variables}\n${status}`, /^db4\b/m);

@@ -3,17 +3,23 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { contentsOf, FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import {
+  readDatabaseContents,
+  FAR_FUTURE_MS,
+  runCommand,
+  writeEveryType,
+  writeFieldExpiries,
+} from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const LIBRARY = "#!lua name=sample\nredis.register_function('one', function() return 1 end)";
 
-describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
-  const place = new Place();
+describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
+  const place = new ShellSandbox();
   let ring: TorcRing;
   let port: number;
   let torc: RawClient;
@@ -35,14 +41,21 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     await using source = await RedisProcess.start();
     using original = await RawClient.connect(source.port);
     await writeEveryType(original);
-    const contents = await contentsOf(original);
+    const contents = await readDatabaseContents(original);
     for (const db of [15, 0]) {
-      await run(torc, 'SELECT', db);
+      await runCommand(torc, 'SELECT', db);
       for (const [key, { expiresAtMs = 0 }] of contents) {
-        await run(torc, 'RESTORE', key, expiresAtMs, (await run(original, 'DUMP', key)) as Buffer, 'ABSTTL');
+        await runCommand(
+          torc,
+          'RESTORE',
+          key,
+          expiresAtMs,
+          (await runCommand(original, 'DUMP', key)) as Buffer,
+          'ABSTTL',
+        );
       }
     }
-    await run(torc, 'FUNCTION', 'LOAD', LIBRARY);
+    await runCommand(torc, 'FUNCTION', 'LOAD', LIBRARY);
 
     const { code, text, err } = await place.sh('torc export all.rdb', port);
     assert.equal(code, 0, err);
@@ -51,33 +64,33 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     await using redis = await load('all.rdb');
     using client = await RawClient.connect(redis.port);
     for (const db of [0, 15]) {
-      await run(client, 'SELECT', db);
-      assert.deepEqual(await contentsOf(client), contents);
+      await runCommand(client, 'SELECT', db);
+      assert.deepEqual(await readDatabaseContents(client), contents);
     }
-    assert.equal(await run(client, 'FCALL', 'one', 0), 1);
+    assert.equal(await runCommand(client, 'FCALL', 'one', 0), 1);
   });
 
   test('libraries that Redis would refuse are left out of an RDB file, and kept in JSON Lines', async () => {
     const bodies = ['local floor = math.floor', 'for _ in pairs({}) do end', 'local call = redis.call'];
     for (const [at, body] of [...bodies, "redis.log(redis.LOG_DEBUG, ('a'):upper())"].entries()) {
       const source = `#!lua name=l${at}\n${body} redis.register_function('f${at}', function() return math.abs(-7) end)`;
-      await run(torc, 'FUNCTION', 'LOAD', source);
+      await runCommand(torc, 'FUNCTION', 'LOAD', source);
     }
     const rdb = await place.sh('torc export libraries.rdb --databases 9', port);
     const jsonl = await place.sh('torc export libraries.jsonl --databases 9', port);
-    for (const at of [0, 1, 2, 3]) await run(torc, 'FUNCTION', 'DELETE', `l${at}`);
+    for (const at of [0, 1, 2, 3]) await runCommand(torc, 'FUNCTION', 'DELETE', `l${at}`);
     assert.deepEqual([rdb.code, jsonl.code], [1, 0]);
     assert.match(rdb.text, /^Left out: 3 function libraries that Redis would refuse\.$/m);
     assert.match(rdb.err, /^the library l2 was not exported, .*:2: its body uses redis\.call while it loads$/m);
     await using redis = await load('libraries.rdb');
     using client = await RawClient.connect(redis.port);
-    assert.equal(await run(client, 'FCALL', 'f3', 0), 7);
+    assert.equal(await runCommand(client, 'FCALL', 'f3', 0), 7);
   });
 
   test('torc scan lists the keys of all nodes despite --key-scope node', async () => {
-    await run(torc, 'SELECT', 2);
-    await run(torc, 'MSET', ...Array.from({ length: 100 }, (_, at) => [at, '']).flat());
-    await run(torc, 'SELECT', 0);
+    await runCommand(torc, 'SELECT', 2);
+    await runCommand(torc, 'MSET', ...Array.from({ length: 100 }, (_, at) => [at, '']).flat());
+    await runCommand(torc, 'SELECT', 0);
     const { text } = await place.sh('torc scan --db 2 --count && torc scan --db 2 --count --type string', port);
     assert.equal(text, '100\n100\n');
   });
@@ -91,14 +104,17 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     assert.match(rdb.err, /^key "hash:small" in database 0: 2 of its fields lost their expiry/m);
     await using redis = await load('fields.rdb');
     using client = await RawClient.connect(redis.port);
-    assert.equal(await run(client, 'HLEN', 'hash:expiring'), 2);
+    assert.equal(await runCommand(client, 'HLEN', 'hash:expiring'), 2);
 
     const json = await place.sh('torc export fields.jsonl --databases 0', port);
     assert.equal(json.code, 0, json.err);
     const lines = (await readFile(join(place.folder, 'fields.jsonl'), 'utf8')).trimEnd().split('\n');
     const records = lines.map((line) => JSON.parse(line) as { key?: string; more?: true; value: unknown[] });
-    assert.equal(records.filter(({ key, more }) => key !== undefined && !more).length, await run(client, 'DBSIZE'));
+    assert.equal(
+      records.filter(({ key, more }) => key !== undefined && !more).length,
+      await runCommand(client, 'DBSIZE'),
+    );
     const field = records.find(({ key }) => key === 'hash:expiring')?.value[0];
-    assert.deepEqual(field, { field: 'a', value: '1', expiresAtMs: FAR_AHEAD_MS - 1 });
+    assert.deepEqual(field, { field: 'a', value: '1', expiresAtMs: FAR_FUTURE_MS - 1 });
   });
 });

@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { run } from '@torc/testkit/clients/every-type';
+import { runCommand } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
-describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
-  const place = new Place();
+describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
+  const place = new ShellSandbox();
   let ring: TorcRing;
   let port: number;
   let torc: RawClient;
@@ -30,22 +30,25 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     RedisProcess.start('--dir', place.folder, '--dbfilename', file, '--sanitize-dump-payload', 'yes');
 
   test('a stream that is too large for DUMP is exported', async () => {
-    await run(torc, 'SELECT', 3);
+    await runCommand(torc, 'SELECT', 3);
     const value = Buffer.alloc(1_300_000, 'v');
-    for (let id = 1; id <= 17; id += 1) await run(torc, 'XADD', 'huge', id, 'f', value);
-    await assert.rejects(run(torc, 'DUMP', 'huge'), /use torc export/);
+    for (let id = 1; id <= 17; id += 1) await runCommand(torc, 'XADD', 'huge', id, 'f', value);
+    await assert.rejects(runCommand(torc, 'DUMP', 'huge'), /use torc export/);
     const { code, err } = await place.sh('torc export huge.rdb --databases 3', port);
     assert.equal(code, 0, err);
     await using redis = await load('huge.rdb');
     using client = await RawClient.connect(redis.port);
-    await run(client, 'SELECT', 3);
-    assert.equal(await run(client, 'XLEN', 'huge'), 17);
-    assert.deepEqual(await run(client, 'XRANGE', 'huge', 17, 17), await run(torc, 'XRANGE', 'huge', 17, 17));
+    await runCommand(client, 'SELECT', 3);
+    assert.equal(await runCommand(client, 'XLEN', 'huge'), 17);
+    assert.deepEqual(
+      await runCommand(client, 'XRANGE', 'huge', 17, 17),
+      await runCommand(torc, 'XRANGE', 'huge', 17, 17),
+    );
   });
 
   test('an existing file is replaced only on request, and only by a complete export', async () => {
     await place.sh('mkdir kept && echo old > kept/a.rdb');
-    const unusedPort = await freeRow(1);
+    const unusedPort = await freePortRange(1);
     for (const [line, message] of [
       ['torc export kept/a.rdb', /already exists.*--overwrite/],
       [`torc export kept/a.rdb --overwrite --port ${unusedPort}`, /nothing is listening/],
@@ -62,9 +65,9 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
   });
 
   test('an export continues when a node is killed, and leaves no file when it is interrupted', async () => {
-    await run(torc, 'SELECT', 4);
+    await runCommand(torc, 'SELECT', 4);
     const keys = Array.from({ length: 30_000 }, (_, at) => `key ${at}`);
-    await run(torc, 'MSET', ...keys.flatMap((key) => [key, key.repeat(20)]));
+    await runCommand(torc, 'MSET', ...keys.flatMap((key) => [key, key.repeat(20)]));
     /** Waits until the export in the background has written its first bytes. */
     const started = 'until [ -s out/*.partial ]; do sleep 0.01; done';
     await place.sh(`mkdir out; torc export out/a.rdb --databases 4 & ${started}; kill $!; wait`, port);
@@ -78,7 +81,7 @@ describe('torc export', { skip: torcOnly || redisServerMissing }, () => {
     await place.sh('mv out/a.rdb killed.rdb');
     await using redis = await load('killed.rdb');
     using client = await RawClient.connect(redis.port);
-    await run(client, 'SELECT', 4);
-    assert.equal(await run(client, 'DBSIZE'), keys.length);
+    await runCommand(client, 'SELECT', 4);
+    assert.equal(await runCommand(client, 'DBSIZE'), keys.length);
   });
 });

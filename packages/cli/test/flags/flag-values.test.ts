@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidArgumentError } from 'commander';
-import { parseShare, parseSize, parseWhole, sizeText } from '../../src/flags/flag-values.ts';
+import { parseFraction, parseSize, parseInteger, sizeText } from '../../src/flags/flag-values.ts';
 
 const MIB = 1024 * 1024;
 
@@ -58,9 +58,10 @@ test('a parsed size is formatted back to the same flag text', () => {
 });
 
 test('integers and fractions are rejected if they are malformed or out of range', () => {
-  assert.equal(parseWhole('7', 1, 10), 7);
-  assert.equal(parseShare('0.25', 0.01, 4), 0.25);
-  for (const text of ['', '-1', '1.5', 'x', '11', '1e1']) assert.throws(() => parseWhole(text, 1, 10), /from 1 to 10/);
+  assert.equal(parseInteger('7', 1, 10), 7);
+  assert.equal(parseFraction('0.25', 0.01, 4), 0.25);
+  for (const text of ['', '-1', '1.5', 'x', '11', '1e1'])
+    assert.throws(() => parseInteger(text, 1, 10), /from 1 to 10/);
   for (const text of ['', '0', '.5', '1e-1', '5', 'NaN'])
-    assert.throws(() => parseShare(text, 0.01, 4), /from 0.01 to 4/);
+    assert.throws(() => parseFraction(text, 0.01, 4), /from 0.01 to 4/);
 });

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from 'ioredis';
-import type { ChangeStatus, TimedPlan } from '@torc/server/status';
+import type { ChangeStatus, PlanWithEstimate } from '@torc/server/status';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { joined } from '@torc/testkit/processes/torc-ring';
-import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
@@ -17,8 +17,8 @@ function mastersOf(cluster: Cluster): readonly number[] {
 }
 
 test('add, remove and replace lose no write, and no request fails twice', { timeout: 480_000 }, async (t) => {
-  await using ring = new ChangingRing();
-  await ring.found(3);
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3);
   const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });
   t.after(() => load.stop());
   const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
@@ -31,40 +31,40 @@ test('add, remove and replace lose no write, and no request fails twice', { time
   assert.match((await ring.run('torc moves')).text, /^No membership changes/);
 
   const added = await ring.run(`torc add 127.0.0.1:${n4.port} --yes --json`);
-  const { plan, change } = JSON.parse(added.text) as { plan: TimedPlan; change: ChangeStatus };
+  const { plan, change } = JSON.parse(added.text) as { plan: PlanWithEstimate; change: ChangeStatus };
   assert.deepEqual([plan.replicas, change.state, change.replicasLeft], [192, 'done', 0]);
   await n4.process.ready();
-  await n2.process.says(/"change-ended".*"state":"done"/);
+  await n2.process.waitForOutput(/"change-ended".*"state":"done"/);
 
   // The command connects to the node that is being removed.
   assert.match((await ring.run('torc remove n1 --yes')).text, /\(remove n1\) is done: 192 replicas/);
-  await ring.left(n1);
-  assert.equal(n1.process.ending, 0);
+  await ring.waitUntilRemoved(n1);
+  assert.equal(n1.process.exitStatus, 0);
   const list = [n1, n2, n3].map(({ name, port }) => `${name}=127.0.0.1:${port + 10_000}`).join();
   const again = ['--bootstrap', '--node', 'n1', '--peers', list, '--port', String(n1.port)];
-  assert.match(await refusedStart(n1.process.folder, ...again), /n1 was removed from cluster/);
+  assert.match(await expectStartFailure(n1.process.folder, ...again), /n1 was removed from cluster/);
 
   await n3.process.kill();
   const n5 = await ring.standby('n5');
   await ring.run(`torc replace n3 127.0.0.1:${n5.port} --yes`);
   await n5.process.ready();
-  await n3.process.beginAgain();
+  await n3.process.beginRestart();
   ring.forget(n3);
-  await ring.left(n3);
+  await ring.waitUntilRemoved(n3);
 
   // n2's `--peers` list is outdated: it names n1 and n3, and neither of its current peers.
   await n2.process.stop();
   await n2.process.restart();
-  await joined(n2.process);
+  await waitUntilJoined(n2.process);
   await load.check();
   assert.deepEqual(load.violations, []);
-  await ring.holds(load.keys);
+  await ring.waitForKeyCount(load.keys);
   assert.match((await ring.run('torc moves')).text, /add n4 +done[^]*remove n1 +done[^]*replace n3 n5 +done/);
 });
 
 test('with --redirect moved, a Redis Cluster client discovers a new node', { timeout: 480_000 }, async (t) => {
-  await using ring = new ChangingRing('--redirect', 'moved');
-  await ring.found(3);
+  await using ring = new ResizableRing('--redirect', 'moved');
+  await ring.bootstrap(3);
   const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }]);
   t.after(() => cluster.disconnect());
   const writeAll = (value: string): Promise<unknown> => Promise.all(KEYS.map((key) => cluster.set(key, value)));

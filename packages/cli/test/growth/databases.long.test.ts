@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { ChangingRing } from '@torc/testkit/processes/changing-ring';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined, level } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -25,13 +25,13 @@ function loseDisk({ folder }: TorcProcess): void {
   for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
 }
 
-async function databasesOf(ring: ChangingRing): Promise<DatabaseStatus[]> {
+async function databasesOf(ring: ResizableRing): Promise<DatabaseStatus[]> {
   return (JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] }).databases;
 }
 
 test('a new ring keeps transactions atomic through a failover, a lost disk and a layout change', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(3, '--unsharded', '1-15');
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, '--unsharded', '1-15');
   const [n1, n2, n3] = [ring.node('n1').process, ring.node('n2').process, ring.node('n3').process];
   assert.match(String(await incrementBoth(n1.port, 0)), /^CROSSSLOT .*hash tag.*unsharded database/);
   for (const [at, port] of ring.ports.entries()) assert.deepEqual(await incrementBoth(port, 1), [at + 1, at + 1]);
@@ -52,8 +52,8 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
     '--port',
     `${leader.port}`,
   );
-  await level([n1, n2, n3]);
-  await ring.holds(2);
+  await waitUntilCaughtUp([n1, n2, n3]);
+  await ring.waitForKeyCount(2);
 
   assert.match((await ring.run('torc db')).text, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
   assert.match((await ring.run('torc db shard 1', 1)).err, /would fail if it were sharded[^]*add --force/);
@@ -62,15 +62,15 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
   await client.command('SELECT', '1');
   assert.match(textOf(await client.command('MOVE', 'a', '2')), /^CROSSSLOT an unsharded database/);
   assert.deepEqual([await client.command('DBSIZE'), textOf(await client.command('FLUSHDB'))], [2, 'OK']);
-  await ring.holds(0);
+  await ring.waitForKeyCount(0);
   assert.match((await ring.run('torc db shard 1')).text, /^ *1 +db1 +sharded /m);
   assert.match(String(await incrementBoth(n2.port, 1)), /^CROSSSLOT/);
   await ring.run('torc verify');
 });
 
 test('an existing ring ignores --unsharded, but obeys torc db unshard', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(3);
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3);
   const n3 = ring.node('n3');
   await n3.process.kill();
   assert.match((await ring.run('torc db unshard 2', 1)).err, /n3 is unreachable/);
@@ -87,7 +87,7 @@ test('an existing ring ignores --unsharded, but obeys torc db unshard', LIMIT, a
     '--unsharded',
     '1-15',
   );
-  await level(ring.nodes.map(({ process }) => process));
+  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
   assert.match(String(await incrementBoth(n3.port, 2)), /^CROSSSLOT/);
 
   await ring.run('torc db unshard 2');
@@ -96,9 +96,9 @@ test('an existing ring ignores --unsharded, but obeys torc db unshard', LIMIT, a
 });
 
 test('a standalone node that becomes a ring warns before sharding, and keeps MULTI working', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  const lone = await ring.lone();
-  assert.deepEqual(await incrementBoth(lone.port, 3), [1, 1]);
+  await using ring = new ResizableRing();
+  const standalone = await ring.startStandalone();
+  assert.deepEqual(await incrementBoth(standalone.port, 3), [1, 1]);
   assert.equal((await databasesOf(ring))[3]?.keys, 2);
   const n2 = await ring.standby('n2');
   const add = `torc add 127.0.0.1:${n2.port}`;
@@ -110,11 +110,11 @@ test('a standalone node that becomes a ring warns before sharding, and keeps MUL
   await n2.process.ready();
   assert.equal((await databasesOf(ring))[3]?.use?.verdict, 'fails');
   assert.deepEqual(await incrementBoth(n2.port, 3), [2, 2]);
-  await ring.holds(2);
+  await ring.waitForKeyCount(2);
 });
 
 test("a joining node adopts the database layouts of the ring's founder", LIMIT, async () => {
-  const port = await freeRow(2);
+  const port = await freePortRange(2);
   await using n1 = await TorcProcess.begin(
     '--bootstrap',
     '--expect',
@@ -127,7 +127,7 @@ test("a joining node adopts the database layouts of the ring's founder", LIMIT, 
     `${port}`,
   );
   await using n2 = await TorcProcess.begin('--join', `127.0.0.1:${port}`, '--node', 'n2', '--port', `${port + 1}`);
-  for (const node of [n1, n2]) await node.ready().then(() => joined(node));
+  for (const node of [n1, n2]) await node.ready().then(() => waitUntilJoined(node));
   assert.deepEqual(await incrementBoth(port + 1, 5), [1, 1]);
   assert.match(String(await incrementBoth(port + 1, 4)), /^CROSSSLOT/);
 });

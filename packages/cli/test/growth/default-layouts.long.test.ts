@@ -7,14 +7,14 @@ import { databaseListText } from '@torc/server/join/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { ChangingRing, type RingNode } from '@torc/testkit/processes/changing-ring';
-import { joined, level } from '@torc/testkit/processes/torc-ring';
+import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
+import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT = { timeout: 300_000 };
 const DEFAULTS = ['--sharded', 'none', '--partitions', '16'];
 
-async function unshardedOf(ring: ChangingRing): Promise<string> {
+async function unshardedOf(ring: ResizableRing): Promise<string> {
   const { databases } = JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] };
   return databaseListText(databases.filter(({ layout }) => layout === 'unsharded').map(({ db }) => db));
 }
@@ -26,7 +26,11 @@ async function ask({ port }: RingNode, ...words: string[]): Promise<string> {
 }
 
 /** Deletes a stopped member's data, and starts it without layout flags. */
-async function restartEmpty(ring: ChangingRing, { name, port, process }: RingNode, listed = ring.nodes): Promise<void> {
+async function restartEmpty(
+  ring: ResizableRing,
+  { name, port, process }: RingNode,
+  listed = ring.nodes,
+): Promise<void> {
   for (const file of readdirSync(process.folder)) rmSync(join(process.folder, file), { recursive: true });
   const peers = listed.map((node) => `${node.name}=127.0.0.1:${node.port + 10_000}`).join();
   await process.restartWith('--bootstrap', '--node', name, '--peers', peers, '--port', `${port}`, '--partitions', '16');
@@ -34,49 +38,49 @@ async function restartEmpty(ring: ChangingRing, { name, port, process }: RingNod
 
 for (const unsharded of ['none', '1-15']) {
   test(`a member on an empty disk rejoins a ring whose unsharded databases are ${unsharded}`, LIMIT, async () => {
-    await using ring = new ChangingRing();
-    await ring.found(3, '--unsharded', unsharded, '--partitions', '16');
+    await using ring = new ResizableRing();
+    await ring.bootstrap(3, '--unsharded', unsharded, '--partitions', '16');
     const n3 = ring.node('n3');
     assert.equal(await ask(n3, 'INCR', 'visits'), '1');
     await n3.process.kill();
     await restartEmpty(ring, n3);
-    await level(ring.nodes.map(({ process }) => process));
+    await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
     assert.equal(await ask(n3, 'INCR', 'visits'), '2');
     assert.equal(await unshardedOf(ring), unsharded);
   });
 }
 
 test('a member that starts empty while the others are down joins their ring when they return', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(3, '--unsharded', 'none', '--partitions', '16');
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, '--unsharded', 'none', '--partitions', '16');
   const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((name) => ring.node(name)) as [RingNode, RingNode, RingNode];
   assert.equal(await ask(n3, 'INCR', 'visits'), '1');
-  await level(ring.nodes.map(({ process }) => process));
+  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
   for (const { process } of ring.nodes) await process.kill();
   await restartEmpty(ring, n3);
   await Promise.all([n1.process.restart(), n2.process.restart()]);
-  await joined(n3.process);
-  await level(ring.nodes.map(({ process }) => process));
+  await waitUntilJoined(n3.process);
+  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
   assert.equal(await ask(n3, 'INCR', 'visits'), '2');
   await ring.run('torc verify');
 });
 
 test('the only member in --peers rejoins on an empty disk when later members contact it', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(1, '--unsharded', 'none', '--partitions', '16');
+  await using ring = new ResizableRing();
+  await ring.bootstrap(1, '--unsharded', 'none', '--partitions', '16');
   const n1 = ring.node('n1');
   for (const name of ['n2', 'n3']) await ring.join(name);
   assert.equal(await ask(n1, 'INCR', 'visits'), '1');
-  await ring.holds(1);
+  await ring.waitForKeyCount(1);
   await ring.run('torc converge --wait');
   await n1.process.kill();
   await restartEmpty(ring, n1, [n1]);
-  await n1.process.says(/other-ring-found[^]*torc joined/);
-  await ring.holds(1);
+  await n1.process.waitForOutput(/other-ring-found[^]*torc joined/);
+  await ring.waitForKeyCount(1);
   assert.equal(await ask(n1, 'INCR', 'visits'), '2');
 });
 
-async function addFourthNode(ring: ChangingRing): Promise<string> {
+async function addFourthNode(ring: ResizableRing): Promise<string> {
   const n4 = await ring.standby('n4');
   const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
   await n4.process.ready();
@@ -84,8 +88,8 @@ async function addFourthNode(ring: ChangingRing): Promise<string> {
 }
 
 test('a ring of three is unsharded, and its fourth node shards database 0 with its data', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(3, ...DEFAULTS);
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, ...DEFAULTS);
   assert.equal(await unshardedOf(ring), '0-15');
   const keys = Array.from({ length: 50 }, (_, n) => `key${n}`);
   assert.equal(await ask(ring.node('n2'), 'MSET', ...keys.flatMap((key) => [key, key])), 'OK');
@@ -98,8 +102,8 @@ test('a ring of three is unsharded, and its fourth node shards database 0 with i
 });
 
 test('a command that needs one partition keeps database 0 unsharded when the ring grows', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(3, ...DEFAULTS);
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, ...DEFAULTS);
   await ask(ring.node('n3'), 'SET', 'session:old', 'v');
   assert.equal(await ask(ring.node('n3'), 'RENAME', 'session:old', 'session:new'), 'OK');
   assert.match(await addFourthNode(ring), /database 0 stays unsharded[^]*RENAME/i);
@@ -107,8 +111,8 @@ test('a command that needs one partition keeps database 0 unsharded when the rin
 });
 
 test('torc db unshard pins the layout of database 0', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(3, ...DEFAULTS);
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, ...DEFAULTS);
   await ring.run('torc db unshard 0');
   assert.match(await addFourthNode(ring), /its layout is pinned/);
   assert.equal(await unshardedOf(ring), '0-15');
@@ -118,11 +122,11 @@ test(
   'a standalone node stays unsharded up to three nodes, and a fourth that joins shards database 0',
   LIMIT,
   async () => {
-    await using ring = new ChangingRing();
-    await ask(await ring.lone(), 'SET', 'greeting', 'hello');
+    await using ring = new ResizableRing();
+    await ask(await ring.startStandalone(), 'SET', 'greeting', 'hello');
     for (const name of ['n2', 'n3']) await ring.join(name);
     assert.equal(await unshardedOf(ring), '0-15');
-    await ring.holds(1);
+    await ring.waitForKeyCount(1);
     const n4 = await ring.join('n4');
     await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15' || undefined);
     assert.equal(await ask(n4, 'GET', 'greeting'), 'hello');
@@ -130,8 +134,8 @@ test(
 );
 
 test('database 0 is sharded when three nodes join a ring of one at the same time', LIMIT, async () => {
-  await using ring = new ChangingRing();
-  await ring.found(1, ...DEFAULTS);
+  await using ring = new ResizableRing();
+  await ring.bootstrap(1, ...DEFAULTS);
   await ask(ring.node('n1'), 'SET', 'greeting', 'hello');
   await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name)));
   await until('database 0 is sharded', 120_000, async () => (await unshardedOf(ring)) === '1-15' || undefined);

@@ -4,29 +4,30 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { run, writeEveryType } from '@torc/testkit/clients/every-type';
+import { runCommand, writeEveryType } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { Place, type Ran } from '@torc/testkit/processes/running-torc';
-import type { Summary } from '../../src/import/tally.ts';
+import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import type { ImportSummary } from '../../src/import/tally.ts';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
 import { assertSameDatabase } from './source-writes.ts';
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('answer', function() return 42 end)";
 
 describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   let redis: RedisProcess;
   let source: RawClient;
   let target: RawClient;
   let port = 0;
-  const sh = (line: string): Promise<Ran> => place.sh(line, port);
+  const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
   const save = (name: string, content: string | Buffer): void => writeFileSync(join(place.folder, name), content);
   const linesOf = (...records: readonly object[]): string => records.map((one) => `${JSON.stringify(one)}\n`).join('');
-  const targetKeys = async (): Promise<string[]> => ((await run(target, 'KEYS', '*')) as Buffer[]).map(String).sort();
+  const targetKeys = async (): Promise<string[]> =>
+    ((await runCommand(target, 'KEYS', '*')) as Buffer[]).map(String).sort();
   const dump = async (): Promise<Buffer> => {
-    await run(source, 'SAVE');
+    await runCommand(source, 'SAVE');
     return readFileSync(join(redis.folder, 'dump.rdb'));
   };
 
@@ -35,10 +36,10 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     [source, target] = await Promise.all([RawClient.connect(redis.port), RawClient.connect(port)]);
   });
   beforeEach(async () => {
-    await run(source, 'SELECT', 0);
+    await runCommand(source, 'SELECT', 0);
     for (const client of [source, target]) {
-      await run(client, 'FUNCTION', 'FLUSH');
-      await run(client, 'FLUSHALL');
+      await runCommand(client, 'FUNCTION', 'FLUSH');
+      await runCommand(client, 'FLUSHALL');
     }
   });
   after(async () => {
@@ -48,14 +49,14 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
 
   test('loads every type from an RDB file, and --verify finds each kind of difference', async () => {
     await writeEveryType(source);
-    await run(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
-    await run(source, 'FUNCTION', 'LOAD', LIBRARY);
+    await runCommand(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
+    await runCommand(source, 'FUNCTION', 'LOAD', LIBRARY);
     save('dump.rdb', await dump());
     const loaded = await sh('torc import dump.rdb --verify');
     assert.equal(loaded.code, 0, loaded.err);
     assert.match(loaded.text, /^imported (\d+) keys .*, 1 function library\nverified \1 keys/m);
     await assertSameDatabase(redis.port, port, 0);
-    assert.equal(await run(target, 'FCALL', 'answer', 0), 42);
+    assert.equal(await runCommand(target, 'FCALL', 'answer', 0), 42);
 
     const changes = [
       ['APPEND', 'string:0', '!'],
@@ -67,9 +68,9 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
       ['HSET', 'hash:large', 'element 7', 'other'],
       ['XACK', 'stream:large', 'workers', '71000-1'],
     ] as const;
-    for (const words of [...changes, ['MSET', 'extra 1', '', 'extra 2', '']]) await run(target, ...words);
+    for (const words of [...changes, ['MSET', 'extra 1', '', 'extra 2', '']]) await runCommand(target, ...words);
     const compared = await sh('torc import dump.rdb --verify --dry-run --json');
-    const { problems } = (JSON.parse(compared.text) as { verification: Summary }).verification;
+    const { problems } = (JSON.parse(compared.text) as { verification: ImportSummary }).verification;
     assert.equal(compared.code, 1);
     assert.deepEqual(new Set(problems.map(({ key }) => key)), new Set([...changes.map(([, key]) => key), undefined]));
     assert.equal(problems.at(-1)?.problem, 'database 0 has 1 key more than the source');
@@ -77,15 +78,15 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
 
   test('reports oversized keys as the dry run predicts, and writes no part of them', async () => {
     const large = 'x'.repeat(2 ** 20 + 1);
-    await run(source, 'MSET', 'fits', 'a', 'large\x1b[31m', large);
-    await run(source, 'RPUSH', 'list', ...Array.from({ length: 3000 }, (_, at) => at), large);
+    await runCommand(source, 'MSET', 'fits', 'a', 'large\x1b[31m', large);
+    await runCommand(source, 'RPUSH', 'list', ...Array.from({ length: 3000 }, (_, at) => at), large);
     save('dump.rdb', await dump());
     const dry = await sh('torc import dump.rdb --dry-run --json');
     assert.deepEqual(await targetKeys(), []);
     const real = await sh('torc import dump.rdb --json');
     assert.deepEqual([dry.code, real.code], [1, 1]);
     assert.deepEqual(JSON.parse(dry.text), { ...(JSON.parse(real.text) as object), dryRun: true });
-    const { types, problemCount } = JSON.parse(real.text) as Summary;
+    const { types, problemCount } = JSON.parse(real.text) as ImportSummary;
     assert.deepEqual([types, problemCount], [[{ db: 0, type: 'string', keys: 1, bytes: 5 }], 2]);
     assert.match(real.err, /^db 0, key "list": skipped: .*1,048,577 bytes.*--max-value-bytes/m);
     assert.ok(!real.err.includes('\x1b'));
@@ -93,7 +94,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
   });
 
   test('fails on a truncated file, and leaves no part of the last key', async () => {
-    await run(source, 'SADD', 'set', ...Array.from({ length: 20_000 }, (_, at) => `member ${at}`));
+    await runCommand(source, 'SADD', 'set', ...Array.from({ length: 20_000 }, (_, at) => `member ${at}`));
     save('cut.rdb', (await dump()).subarray(0, -1000));
     const { code, err } = await sh('torc import cut.rdb');
     assert.deepEqual([code, await targetKeys()], [1, []]);
@@ -101,7 +102,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
   });
 
   test('reports the changes that an append-only file has after its RDB data', async () => {
-    await run(source, 'SET', 'a', 1);
+    await runCommand(source, 'SET', 'a', 1);
     const rdb = await dump();
     save('appendonly.aof', Buffer.concat([rdb, Buffer.from('*2\r\n$4\r\nINCR\r\n$1\r\na\r\n')]));
     const { code, err } = await sh('torc import appendonly.aof');
@@ -112,16 +113,19 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
 
   test("overwrites the target's data only with --replace, and only with a complete value", async () => {
     const other = LIBRARY.replace('42', '43');
-    await run(target, 'FUNCTION', 'LOAD', LIBRARY);
+    await runCommand(target, 'FUNCTION', 'LOAD', LIBRARY);
     save('library.jsonl', linesOf({ type: 'library', value: other }));
     const refused = await sh('torc import library.jsonl --verify');
-    assert.deepEqual([refused.code, await run(target, 'FCALL', 'answer', 0)], [1, 42]);
+    assert.deepEqual([refused.code, await runCommand(target, 'FCALL', 'answer', 0)], [1, 42]);
     assert.match(refused.err, /^skipped the library "#!lua name=lib".*\nthe library .* differs/);
 
-    await run(target, 'SET', 'own', 'kept');
+    await runCommand(target, 'SET', 'own', 'kept');
     save('bad.jsonl', linesOf({ type: 'library', value: other }, { key: 'own', type: 'list', value: ['a', 1] }));
     assert.match((await sh('torc import bad.jsonl --replace')).err, /^torc: line 2: an element must be/);
-    assert.deepEqual([textOf(await run(target, 'GET', 'own')), await run(target, 'FCALL', 'answer', 0)], ['kept', 43]);
+    assert.deepEqual(
+      [textOf(await runCommand(target, 'GET', 'own')), await runCommand(target, 'FCALL', 'answer', 0)],
+      ['kept', 43],
+    );
   });
 
   test('reads gzipped UTF-16 from a pipe, and overwrites only with --replace', async () => {
@@ -130,30 +134,30 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
       { key: 'expired', value: '', expiresAtMs: 1 },
     ];
     save('keys.gz', gzipSync(Buffer.from(`\uFEFF${linesOf(...records).replaceAll('\n', '\r\n')}`, 'utf16le')));
-    await run(target, 'MSET', 'h', 'a string', 'own', '');
+    await runCommand(target, 'MSET', 'h', 'a string', 'own', '');
     const refused = await sh('torc import keys.gz');
-    assert.deepEqual([refused.code, textOf(await run(target, 'GET', 'h'))], [1, 'a string']);
+    assert.deepEqual([refused.code, textOf(await runCommand(target, 'GET', 'h'))], [1, 'a string']);
     assert.match(refused.err, /database 0 of the target already has keys: add --replace/);
     const { code, text } = await sh('cat keys.gz | torc import - --replace');
-    assert.deepEqual([code, await targetKeys(), await run(target, 'HSTRLEN', 'h', 'a')], [0, ['h', 'own'], 2]);
+    assert.deepEqual([code, await targetKeys(), await runCommand(target, 'HSTRLEN', 'h', 'a')], [0, ['h', 'own'], 2]);
     assert.match(text, /^imported 1 key .*, 1 key had expired$/m);
   });
 
   test('reads a live server with a password, and maps and selects its databases', async (t) => {
     for (const db of [0, 1, 2]) {
-      await run(source, 'SELECT', db);
-      await run(source, 'SET', `key ${db}`, db);
+      await runCommand(source, 'SELECT', db);
+      await runCommand(source, 'SET', `key ${db}`, db);
     }
-    await run(source, 'ACL', 'SETUSER', 'mover', 'on', '>secret', '~*', '+psync', '+replconf', '+info', '+ping');
-    t.after(() => run(source, 'ACL', 'DELUSER', 'mover'));
+    await runCommand(source, 'ACL', 'SETUSER', 'mover', 'on', '>secret', '~*', '+psync', '+replconf', '+info', '+ping');
+    t.after(() => runCommand(source, 'ACL', 'DELUSER', 'mover'));
     const command = `torc import redis://mover@127.0.0.1:${redis.port} --map 0:5,1:0 --only 0,1`;
     const denied = await sh(`TORC_SOURCE_PASSWORD=wrong ${command}`);
     assert.equal(denied.code, 2);
     assert.match(denied.err, /refused the login.*TORC_SOURCE_PASSWORD/);
     // The second database is refused before the first is written.
-    await run(target, 'SET', 'own', '');
+    await runCommand(target, 'SET', 'own', '');
     assert.match((await sh(`TORC_SOURCE_PASSWORD=secret ${command}`)).err, /database 0 of the target already has keys/);
-    await run(target, 'DEL', 'own');
+    await runCommand(target, 'DEL', 'own');
     const { code, text, err } = await sh(`TORC_SOURCE_PASSWORD=secret ${command}`);
     assert.equal(code, 0, err);
     assert.match(text, /^imported 2 keys/m);

@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { restoreLibraries } from '../../src/backup/access.ts';
-import { NodeLink } from '../../src/backup/node-link.ts';
+import { restoreLibraries } from '../../src/backup/users-and-libraries.ts';
+import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { KeyWriter } from '../../src/import/key-writer.ts';
-import { Tally } from '../../src/import/tally.ts';
-import { Target } from '../../src/import/target/target.ts';
+import { ImportTally } from '../../src/import/tally.ts';
+import { ImportTarget } from '../../src/import/target/target.ts';
 import { TargetDatabases } from '../../src/import/target/target-databases.ts';
 
 const SOURCE = "#!lua name=lib\nredis.register_function('f', function() return 1 end)";
@@ -42,16 +42,16 @@ class Ring {
 /** Returns the problems that the import reports. */
 async function importInto(context: TestContext, ring: Ring): Promise<string[]> {
   const problems: string[] = [];
-  const target = new Target(ASKED, assert.fail);
+  const target = new ImportTarget(ASKED, assert.fail);
   context.mock.method(target, 'attempt', (_: number, ...words: unknown[]) => ring.answer(words));
-  const tally = new Tally((line) => problems.push(line));
+  const tally = new ImportTally((line) => problems.push(line));
   await new KeyWriter(target, tally, new TargetDatabases(target, undefined), false).library(Buffer.from(SOURCE));
   return problems;
 }
 
 /** Returns the names of the libraries that the restore has left as they were. */
 function restoreInto(context: TestContext, ring: Ring): Promise<string[]> {
-  const link = new NodeLink(ASKED);
+  const link = new NodeConnections(ASKED);
   context.mock.method(link, 'ask', (words: readonly unknown[]) => ring.answer(words));
   return restoreLibraries(link, [{ name: 'lib', source: SOURCE }], false);
 }

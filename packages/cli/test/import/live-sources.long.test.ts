@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import { FAR_FUTURE_MS, runCommand, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
 import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
@@ -20,13 +20,13 @@ const LIMIT_MS = 120_000;
 /** As `docs/using/moving-from-redis.md` lists them. */
 const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [
-  newerServer('redis-server', '6.2', 'TORC_REDIS_6'),
-  newerServer('redis-server', '8.8', 'TORC_REDIS_8'),
-  newerServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+  findReferenceServer('redis-server', '6.2', 'TORC_REDIS_6'),
+  findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8'),
+  findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
 ];
 
 describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   after(() => place.remove());
 
   for (const { name, program, missing } of SERVERS) {
@@ -40,9 +40,9 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       const { code, err } = await place.sh(`torc import redis://127.0.0.1:${redis.port}`, port);
       assert.equal(code, 1);
       assert.match(err, /^db 0, key "stream:large": left out pending entries/m);
-      await run(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
+      await runCommand(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
       await assertSameDatabase(redis.port, port, 0);
-      for (const client of [source, target]) await run(client, 'FLUSHALL');
+      for (const client of [source, target]) await runCommand(client, 'FLUSHALL');
       await followUnderWrites(place, redis.port, port);
     });
   }
@@ -54,12 +54,12 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
-    const commands = [['MULTI'], ['SET', 'a', 'x', 'PX', 500], ['APPEND', 'a', 'y'], ['PEXPIREAT', 'a', FAR_AHEAD_MS]];
-    for (const words of [...commands, ['SET', 'clock', '', 'PX', 600], ['EXEC']]) await run(source, ...words);
+    const commands = [['MULTI'], ['SET', 'a', 'x', 'PX', 500], ['APPEND', 'a', 'y'], ['PEXPIREAT', 'a', FAR_FUTURE_MS]];
+    for (const words of [...commands, ['SET', 'clock', '', 'PX', 600], ['EXEC']]) await runCommand(source, ...words);
     await until(
       'the first expiry passes',
       LIMIT_MS,
-      async () => (await run(source, 'GET', 'clock')) === null || undefined,
+      async () => (await runCommand(source, 'GET', 'clock')) === null || undefined,
     );
     importer.child.kill('SIGCONT');
     assert.equal(await importer.stop(), 0, importer.output);
@@ -71,17 +71,21 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const port = await place.node();
     using source = await RawClient.connect(redis.port);
     using target = await RawClient.connect(port);
-    await run(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+    await runCommand(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
     const commands = [['MULTI'], ['SET', 'hits', 1, 'PX', 500], ['INCR', 'hits'], ['SET', 'clock', '', 'PX', 600]];
-    for (const words of [...commands, ['EXEC']]) await run(source, ...words);
-    await until('the expiry passes', LIMIT_MS, async () => (await run(source, 'GET', 'clock')) === null || undefined);
+    for (const words of [...commands, ['EXEC']]) await runCommand(source, ...words);
+    await until(
+      'the expiry passes',
+      LIMIT_MS,
+      async () => (await runCommand(source, 'GET', 'clock')) === null || undefined,
+    );
     importer.child.kill('SIGCONT');
-    await until('the key is back', LIMIT_MS, async () => (await run(target, 'TTL', 'hits')) === -1 || undefined);
+    await until('the key is back', LIMIT_MS, async () => (await runCommand(target, 'TTL', 'hits')) === -1 || undefined);
     assert.equal(await importer.stop(), 0, importer.output);
-    assert.equal(await run(target, 'GET', 'hits'), null);
+    assert.equal(await runCommand(target, 'GET', 'hits'), null);
   });
 
   test('an interrupted import leaves no partial collection, and says how to import again', async () => {
@@ -98,7 +102,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     );
     assert.equal(text, '1\n');
     assert.match(err, /^torc: interrupted while importing\ntorc: .* add --replace$/m);
-    assert.deepEqual(await run(target, 'KEYS', '*'), [Buffer.from('whole')]);
+    assert.deepEqual(await runCommand(target, 'KEYS', '*'), [Buffer.from('whole')]);
   });
 
   test('a key with a million tiny elements is imported, verified and exported in a small heap', async () => {
@@ -115,11 +119,11 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     using authority = await TestAuthority.make();
     using secrets = new SecretFiles();
     const [node, client] = [await authority.node('server'), await authority.client('mover')];
-    const tlsPort = await freeRow(1);
+    const tlsPort = await freePortRange(1);
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--tls-port', String(tlsPort), ...node.flags);
     using source = await RawClient.connect(redis.port);
-    await run(source, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`key:${at}`, at]).flat());
-    await run(source, 'ACL', 'SETUSER', 'reader', 'on', '>source-secret', '~*', ...FOLLOWER_RIGHTS);
+    await runCommand(source, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`key:${at}`, at]).flat());
+    await runCommand(source, 'ACL', 'SETUSER', 'reader', 'on', '>source-secret', '~*', ...FOLLOWER_RIGHTS);
 
     const users = 'user default on nopass ~* &* +@all\nuser mover on >target-secret ~* +@all -@admin\n';
     const flags = ['--aclfile', secrets.write('users.acl', users), '--tls-port', '0', ...node.flags];
@@ -159,29 +163,30 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
-    await run(source, 'CLIENT', 'KILL', 'TYPE', 'replica');
-    for (let count = 0; count < 100; count += 1) await run(source, 'SET', 'a', 'x'.repeat(10_000));
+    await runCommand(source, 'CLIENT', 'KILL', 'TYPE', 'replica');
+    for (let count = 0; count < 100; count += 1) await runCommand(source, 'SET', 'a', 'x'.repeat(10_000));
     importer.child.kill('SIGCONT');
     assert.equal(await importer.ended, 1);
     assert.match(importer.output, /no longer has the changes.*repl-backlog-size/);
   });
 
   test('reads all masters of a cluster', async () => {
-    const busPort = await freeRow(2);
+    const busPort = await freePortRange(2);
     const start = (at: number): Promise<RedisProcess> =>
       RedisProcess.start(...SOURCE_FLAGS, '--cluster-enabled', 'yes', '--cluster-port', String(busPort + at));
     await using first = await start(0);
     await using second = await start(1);
     using one = await RawClient.connect(first.port);
     using two = await RawClient.connect(second.port);
-    await run(one, 'CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
-    await run(two, 'CLUSTER', 'ADDSLOTSRANGE', 8192, 16_383);
-    await run(one, 'CLUSTER', 'MEET', '127.0.0.1', second.port, busPort + 1);
+    await runCommand(one, 'CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
+    await runCommand(two, 'CLUSTER', 'ADDSLOTSRANGE', 8192, 16_383);
+    await runCommand(one, 'CLUSTER', 'MEET', '127.0.0.1', second.port, busPort + 1);
     for (const client of [one, two]) {
-      const isUp = async (): Promise<boolean> => textOf(await run(client, 'CLUSTER', 'INFO')).includes('state:ok');
+      const isUp = async (): Promise<boolean> =>
+        textOf(await runCommand(client, 'CLUSTER', 'INFO')).includes('state:ok');
       await until('the cluster is up', LIMIT_MS, async () => (await isUp()) || undefined);
       const rights = '+psync +replconf +info +ping +cluster|slots +cluster|nodes'.split(' ');
-      await run(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
+      await runCommand(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
       // Each master accepts its own keys, and redirects the others.
       await Promise.all(Array.from({ length: 500 }, (_, at) => client.command('SET', `key:${at}`, String(at))));
     }
@@ -191,7 +196,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.equal(code, 0, err);
     assert.match(text, /^imported 500 keys .*\nverified 500 keys/m);
     assert.match((await place.sh(`${command} --follow`, port)).err, /--follow needs a single server/);
-    await run(one, 'CLUSTER', 'SETSLOT', 5, 'MIGRATING', textOf(await run(two, 'CLUSTER', 'MYID')));
+    await runCommand(one, 'CLUSTER', 'SETSLOT', 5, 'MIGRATING', textOf(await runCommand(two, 'CLUSTER', 'MYID')));
     assert.match((await place.sh(`${command} --replace`, port)).err, /is moving slots/);
   });
 
@@ -210,7 +215,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await until(
       'the import is under way',
       LIMIT_MS,
-      async () => (await run(target, 'EXISTS', 'list:3')) === 1 || undefined,
+      async () => (await runCommand(target, 'EXISTS', 'list:3')) === 1 || undefined,
     );
     await ring.node(1).kill();
     const { code, text, err } = await importing;
@@ -223,7 +228,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     await followUnderWrites(place, redis.port, ring.node(1).port, async () => {
       await ring.node(2).kill();
-      await ring.failedOver();
+      await ring.waitForFailover();
     });
   });
 });

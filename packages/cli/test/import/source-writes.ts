@@ -1,6 +1,6 @@
 /** Seeded writes to a Redis server that is being followed, and the comparison of source and target afterwards. */
 import assert from 'node:assert/strict';
-import { contentsOf, FAR_AHEAD_MS, type KeyContents, run } from '@torc/testkit/clients/every-type';
+import { readDatabaseContents, FAR_FUTURE_MS, type KeyContents, runCommand } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 
 type Words = readonly (string | number)[];
@@ -32,7 +32,7 @@ export class SourceWrites {
       [['INCRBY', key('n'), n]],
       [['INCR', 'total']],
       [['APPEND', key('s'), n]],
-      [['SET', key('s'), n, 'PXAT', FAR_AHEAD_MS]],
+      [['SET', key('s'), n, 'PXAT', FAR_FUTURE_MS]],
       [['MSET', key('s'), n, key('s'), 'm']],
       [['RPUSH', key('l'), n, n + 1]],
       [['LPOP', key('l')]],
@@ -40,7 +40,7 @@ export class SourceWrites {
       [['SORT', key('l'), 'STORE', key('l')]],
       [['HINCRBY', key('h'), n % 5, 1]],
       [['HINCRBYFLOAT', key('h'), 'float', 0.5]],
-      [['HPEXPIREAT', key('h'), FAR_AHEAD_MS, 'FIELDS', 1, n % 5]],
+      [['HPEXPIREAT', key('h'), FAR_FUTURE_MS, 'FIELDS', 1, n % 5]],
       [['SADD', key('set'), n, n + 1]],
       [['SPOP', key('set')]],
       [['SUNIONSTORE', key('set'), key('set'), key('set')]],
@@ -57,7 +57,7 @@ export class SourceWrites {
         ['XGROUP', 'CREATECONSUMER', stream, 'g', `c${n % 2}`],
         ['XREADGROUP', 'GROUP', 'g', `c${n % 2}`, 'COUNT', 1, 'STREAMS', stream, '>'],
       ],
-      [['PEXPIREAT', any(), FAR_AHEAD_MS + n * 100_000]],
+      [['PEXPIREAT', any(), FAR_FUTURE_MS + n * 100_000]],
       [['PERSIST', any()]],
       [['RENAME', key('n'), key('n')]],
       [['COPY', key('l'), key('l'), 'DB', n % 2, 'REPLACE']],
@@ -78,8 +78,8 @@ export class SourceWrites {
 /** Reads a database, without the details of streams that an import does not keep or that Redis does not replicate. */
 export async function importedContents(port: number, db: number): Promise<Map<string, KeyContents>> {
   using client = await RawClient.connect(port);
-  await run(client, 'SELECT', db);
-  const contents = await contentsOf(client);
+  await runCommand(client, 'SELECT', db);
+  const contents = await readDatabaseContents(client);
   for (const { value } of contents.values()) {
     if (typeof value !== 'object' || !('groups' in value)) continue;
     for (const group of value.groups.values()) {
@@ -105,8 +105,8 @@ export async function assertSameDatabase(
     importedContents(sourcePort, db),
     importedContents(targetPort, targetDb),
   ]);
-  // Redis 6.2 reports only the time that is left, so `contentsOf` rounds its expiries, and the import can be off by 1
-  // ms.
+  // Redis 6.2 reports only the time that is left, so `readDatabaseContents` rounds its expiries, and the import can be
+  // off by 1 ms.
   if (!(await hasExactExpiries(sourcePort))) {
     for (const [key, { expiresAtMs, ...rest }] of target) {
       target.set(key, { ...rest, expiresAtMs: expiresAtMs && Math.round(expiresAtMs / 100_000) * 100_000 });

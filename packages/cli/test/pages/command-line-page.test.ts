@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { EXIT_CODES } from '../../src/exit-codes.ts';
 import { torcProgram } from '../../src/program.ts';
 import { commandLinePage } from './command-line-page.ts';
-import { holdPage } from './held-page.ts';
+import { assertPageUpToDate } from './generated-page.ts';
 
 test('docs/reference/command-line.md is up to date with the help of the commands', async () => {
-  holdPage('command-line.md', commandLinePage(await torcProgram('')));
+  assertPageUpToDate('command-line.md', commandLinePage(await torcProgram('')));
 });
 
 test('the table of exit codes lists every command exactly once', async () => {

@@ -1,7 +1,7 @@
 /** Generates the configuration reference from the table of settings. */
-import { printedConfig } from '../../src/settings/printed-config.ts';
-import { variableOf, type Setting } from '../../src/settings/setting.ts';
-import { settle } from '../../src/settings/settled.ts';
+import { formatEffectiveConfig } from '../../src/settings/effective-config.ts';
+import { environmentVariableOf, type Setting } from '../../src/settings/setting.ts';
+import { resolveSettings } from '../../src/settings/resolve-settings.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const BEGIN = `# Configuration
@@ -53,13 +53,18 @@ export function configurationPage(): string {
     const rows = settings.map(rowOf).join('');
     return `\n## ${title}\n\n| name | default | environment | description |\n|---|---|---|---|\n${rows}`;
   });
-  const { settled } = settle(ALL_SETTINGS, { flags: new Map(), environment: {}, file: new Map() });
-  const file = `\n## As a file\n\n\`\`\`toml\n${printedConfig(START_SETTINGS, settled)}\`\`\`\n`;
+  const { resolved } = resolveSettings(ALL_SETTINGS, { flags: new Map(), environment: {}, file: new Map() });
+  const file = `\n## As a file\n\n\`\`\`toml\n${formatEffectiveConfig(START_SETTINGS, resolved)}\`\`\`\n`;
   return `${BEGIN}${groups.join('')}${file}`;
 }
 
-function rowOf({ name, about, usual, choices, takes }: Setting): string {
-  const says = typeof usual === 'object' ? usual.says : takes === undefined ? 'off' : (usual ?? '–');
+function rowOf({ name, about, defaultValue, choices, valueName }: Setting): string {
+  const says =
+    typeof defaultValue === 'object'
+      ? defaultValue.description
+      : valueName === undefined
+        ? 'off'
+        : (defaultValue ?? '–');
   const text = choices === undefined ? about : `${about} (choices: ${choices.join(', ')})`;
-  return `| \`${name}\` | ${says} | \`${variableOf(name)}\` | ${text} |\n`;
+  return `| \`${name}\` | ${says} | \`${environmentVariableOf(name)}\` | ${text} |\n`;
 }

@@ -5,19 +5,19 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
-import type { AskedStatus } from '@torc/server/health/cluster-view';
-import { problemsOf } from '@torc/server/health/problems';
-import { withLeaders, type ClusterView, type Ring } from '@torc/server/health/cluster-view';
-import { countOf, pendingOf } from '@torc/server/health/pending';
-import { ringPicture } from '../../src/ring-text/ring-picture.ts';
-import { balanceOf, ringText } from '../../src/ring-text/ring-text.ts';
+import type { PolledStatus } from '@torc/server/health/cluster-view';
+import { ringProblems } from '@torc/server/health/problems';
+import { mergeReportedLeaders, type ClusterView, type ReportedRing } from '@torc/server/health/cluster-view';
+import { backlogTotal, replicationBacklogOf } from '@torc/server/health/replication-backlog';
+import { drawRing } from '../../src/ring-text/ring-picture.ts';
+import { replicaBalanceOf, ringText } from '../../src/ring-text/ring-text.ts';
 import { statusText } from '../../src/ring-text/status-text.ts';
 
 /**
  * A ring of three members and 64 partitions. Member 1 is the first replica in the first half, and member 2 in the
  * second.
  */
-function ringOf(change: Partial<Ring> = {}): Ring {
+function ringOf(change: Partial<ReportedRing> = {}): ReportedRing {
   const member = { rack: 'rack1', dc: 'dc1', state: 'active', isUp: true, fillingSeats: 0 } as const;
   return {
     clusterId: 'torc-1',
@@ -39,7 +39,7 @@ function ringOf(change: Partial<Ring> = {}): Ring {
   };
 }
 
-function statusOf(ring: Ring, engine: Partial<Status['engine']> = {}): Status {
+function statusOf(ring: ReportedRing, engine: Partial<Status['engine']> = {}): Status {
   const figures = { keys: 5, tables: 0, runs: 0, tableBytes: 0, memoryBytes: 1, memtableUsedBytes: 0, syncP99Ms: 0.4 };
   return {
     statusVersion: 1,
@@ -55,7 +55,7 @@ function statusOf(ring: Ring, engine: Partial<Status['engine']> = {}): Status {
   };
 }
 
-function viewOf(ring: Ring, answers: readonly (readonly [string, Status | AskError])[] = []): ClusterView {
+function viewOf(ring: ReportedRing, answers: readonly (readonly [string, Status | AskError])[] = []): ClusterView {
   const all = new Map<string, Status | AskError>(ring.members.map(({ node }) => [node, statusOf(ring)]));
   for (const [node, answer] of answers) all.set(node, answer);
   return { ring, places: {}, answers: all };
@@ -64,7 +64,7 @@ function viewOf(ring: Ring, answers: readonly (readonly [string, Status | AskErr
 describe('the drawing of the ring', () => {
   test("shows each partition's first replica clockwise from the top, with the caption in the centre", () => {
     const ring = ringOf();
-    const lines = ringPicture(ring, ring.classes[0]?.seats ?? [], ['default']);
+    const lines = drawRing(ring, ring.classes[0]?.seats ?? [], ['default']);
     assert.equal(lines.length, 19);
     assert.equal(lines[9], `B${' '.repeat(16)}default${' '.repeat(16)}A`);
     const [left, right] = [lines, lines].map((all, half) =>
@@ -79,7 +79,7 @@ describe('the drawing of the ring', () => {
     const ring = ringOf();
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n2' }));
     const letters = new Set(
-      ringPicture({ ...ring, members }, seats, [])
+      drawRing({ ...ring, members }, seats, [])
         .join('')
         .replaceAll(' ', ''),
     );
@@ -89,7 +89,7 @@ describe('the drawing of the ring', () => {
 
 test("a member's balance is its replica count divided by its fair share by weight", () => {
   assert.deepEqual(
-    [...balanceOf(ringOf())],
+    [...replicaBalanceOf(ringOf())],
     [
       [1, 64 / 48],
       [2, 64 / 96],
@@ -106,7 +106,11 @@ test("a member's balance is its replica count divided by its fair share by weigh
  * n1 leads the first half of the ring and n2 the rest, except the last partition, which has no leader. Each member
  * reports only the partitions that it leads.
  */
-function ledRing(node: string, actor: number, change: Partial<NonNullable<Ring['leaders']>> = {}): Ring {
+function ledRing(
+  node: string,
+  actor: number,
+  change: Partial<NonNullable<ReportedRing['leaders']>> = {},
+): ReportedRing {
   const ring = ringOf({
     node,
     actor,
@@ -119,7 +123,7 @@ function ledRing(node: string, actor: number, change: Partial<NonNullable<Ring['
 
 describe('a ring with leaders', () => {
   test('torc ring shows the leaders, combined from the reports of all members', () => {
-    const ring = withLeaders(
+    const ring = mergeReportedLeaders(
       viewOf(ledRing('n3', 3), [
         ['n1', statusOf(ledRing('n1', 1))],
         ['n2', statusOf(ledRing('n2', 2))],
@@ -135,7 +139,7 @@ describe('a ring with leaders', () => {
   test('torc status lists leaderless partitions and lagging followers, and a down node only once', () => {
     const ring = ledRing('n1', 1, { leaderless: 5, behind: { n2: 7, n3: 9 } });
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n3' }));
-    const problems = problemsOf(
+    const problems = ringProblems(
       viewOf({ ...ring, members }, [
         ['n2', statusOf(ringOf())],
         ['n3', new AskError('gone')],
@@ -150,7 +154,7 @@ describe('a ring with leaders', () => {
 
 describe('torc status', () => {
   test('reports no problems for a healthy ring', () => {
-    assert.deepEqual(problemsOf(viewOf(ringOf())), []);
+    assert.deepEqual(ringProblems(viewOf(ringOf())), []);
     assert.match(statusText(viewOf(ringOf())), /n3 +up .*\n\nall is well\n$/);
   });
 
@@ -162,7 +166,7 @@ describe('torc status', () => {
     });
     const degraded = { ...ring, members };
     const suspect = { ...degraded, standing: 'suspect', epoch: 6 };
-    const problems = problemsOf(
+    const problems = ringProblems(
       viewOf(degraded, [
         ['n2', new AskError('refused', 'start it')],
         ['n3', statusOf(suspect, { isDiskFull: true, damagedRanges: 2 })],
@@ -182,14 +186,14 @@ test('a replica that is known to differ is reported as a problem, and as not con
   const leaders = { leads: 64, follows: 0, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0 };
   const differs = statusOf(ringOf({ leaders: { ...leaders, differing: { n3: 2 } } }));
   const view = viewOf(ringOf({ leaders }), [['n1', differs]]);
-  assert.deepEqual(problemsOf(view), ['n3 has different records than n1 in 2 partitions: run torc repair --wait']);
-  assert.equal(countOf(pendingOf(view)), 2);
+  assert.deepEqual(ringProblems(view), ['n3 has different records than n1 in 2 partitions: run torc repair --wait']);
+  assert.equal(backlogTotal(replicationBacklogOf(view)), 2);
 });
 
 test('clock skew of a second or more is reported as a problem, and so is a clock that was set back', () => {
   const ring = ringOf();
   const clockless = statusOf(ring);
-  const clocked = (aheadMs: number, clockAheadMs: number = 0): AskedStatus => ({
+  const clocked = (aheadMs: number, clockAheadMs: number = 0): PolledStatus => ({
     ...clockless,
     clock: { aheadMs, withinMs: 5 },
     clockAheadMs,
@@ -199,10 +203,10 @@ test('clock skew of a second or more is reported as a problem, and so is a clock
     ['n2', clocked(1012)],
     ['n3', clocked(-5000, 999)],
   ] as const;
-  assert.deepEqual(problemsOf(viewOf(ring, answers)), [
+  assert.deepEqual(ringProblems(viewOf(ring, answers)), [
     'the clock of n3 is 5.0 s behind that of n1, which affects when keys expire: synchronize the clocks (docs/operating/runbook.md, Clocks)',
   ]);
-  const [first = '', ...more] = problemsOf(viewOf(ring, [['n2', clocked(0, 3_600_000)]]));
+  const [first = '', ...more] = ringProblems(viewOf(ring, [['n2', clocked(0, 3_600_000)]]));
   assert.match(first, /^n2 expires keys 3600\.0 s ahead of its system clock, because that clock was set back/);
   assert.deepEqual(more, []);
 });

@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
-import { settle } from '../../src/settings/settled.ts';
+import { resolveSettings } from '../../src/settings/resolve-settings.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { planStart } from '../../src/settings/start-plan.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
 type Flags = Readonly<Record<string, string>>;
 
@@ -31,8 +31,8 @@ const JOINS = { node: 'n1', join: 'db2.example.com:7379', advertise: 'db1.exampl
 function problemsOf(flags: Flags): string {
   const given = new Map(Object.entries({ data: join(authority.folder, 'data'), ...flags }));
   try {
-    const { settled, options } = settle(ALL_SETTINGS, { flags: given, environment: {}, file: new Map() });
-    planStart(settled, options, '1.2.3');
+    const { resolved, options } = resolveSettings(ALL_SETTINGS, { flags: given, environment: {}, file: new Map() });
+    planStart(resolved, options, '1.2.3');
     return '';
   } catch (error) {
     assert.ok(error instanceof SettingsError, String(error));
@@ -98,7 +98,7 @@ test('inconsistent TLS, peer and bind settings are rejected with the reason', ()
 });
 
 test('--config-check exits with 2 for a non-loopback address without authentication', async () => {
-  const place = new Place();
+  const place = new ShellSandbox();
   const { code, err } = await place.sh('torc start --bind 192.0.2.1 --config-check');
   await place.remove();
   assert.equal(code, 2);

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
-import { entriesOf } from '../../src/settings/config-file.ts';
-import { printedConfig } from '../../src/settings/printed-config.ts';
-import { variableOf, type StartOptions } from '../../src/settings/setting.ts';
-import { dropServiceLinks } from '../../src/settings/service-links.ts';
-import { settle, type Settled } from '../../src/settings/settled.ts';
+import { parseConfigEntries } from '../../src/settings/config-file.ts';
+import { formatEffectiveConfig } from '../../src/settings/effective-config.ts';
+import { environmentVariableOf, type StartOptions } from '../../src/settings/setting.ts';
+import { dropKubernetesServiceVars } from '../../src/settings/kubernetes-service-vars.ts';
+import { resolveSettings, type ResolvedSetting } from '../../src/settings/resolve-settings.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { planStart, type StartPlan } from '../../src/settings/start-plan.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../../src/settings/start-settings.ts';
@@ -23,16 +23,16 @@ interface Places {
   readonly file?: string;
 }
 
-function settled({ flags = {}, environment = {}, file = '' }: Places): {
-  readonly settled: readonly Settled[];
+function resolved({ flags = {}, environment = {}, file = '' }: Places): {
+  readonly resolved: readonly ResolvedSetting[];
   readonly options: StartOptions;
 } {
-  const entries = entriesOf(file, 'torc.toml', ALL_SETTINGS);
-  return settle(ALL_SETTINGS, { flags: new Map(Object.entries(flags)), environment, file: entries });
+  const entries = parseConfigEntries(file, 'torc.toml', ALL_SETTINGS);
+  return resolveSettings(ALL_SETTINGS, { flags: new Map(Object.entries(flags)), environment, file: entries });
 }
 
 function plan(places: Places): StartPlan {
-  const { settled: found, options } = settled(places);
+  const { resolved: found, options } = resolved(places);
   return planStart(found, options, '1.2.3');
 }
 
@@ -47,7 +47,7 @@ function problemsOf(work: () => unknown): readonly string[] {
 }
 
 /** Returns a valid value for the setting that differs from its default. */
-function other(name: string, usual: string | undefined): string {
+function other(name: string, defaultValue: string | undefined): string {
   const known: Readonly<Record<string, string>> = {
     bind: '127.0.0.2',
     'tls-auth-clients': 'no',
@@ -81,44 +81,49 @@ function other(name: string, usual: string | undefined): string {
   };
   const value =
     known[name] ??
-    (usual === 'false' ? 'true' : `${Number.parseInt(usual ?? '0', 10) + 1}${/[a-z]*$/.exec(usual ?? '')?.[0]}`);
+    (defaultValue === 'false'
+      ? 'true'
+      : `${Number.parseInt(defaultValue ?? '0', 10) + 1}${/[a-z]*$/.exec(defaultValue ?? '')?.[0]}`);
   return value === '2mb' ? '512kb' : value;
 }
 
 test('the default settings equal the default options of the storage engine', () => {
-  const { engine } = settled({}).options;
+  const { engine } = resolved({}).options;
   assert.deepEqual({ ...DEFAULT_ENGINE_OPTIONS, ...engine }, DEFAULT_ENGINE_OPTIONS);
 });
 
 describe('every setting', () => {
   // A password is rejected as a flag, and its file must exist. The credentials test covers both settings.
   const plain = ALL_SETTINGS.filter(({ name }) => !name.startsWith('requirepass'));
-  for (const { name, usual, native } of plain) {
+  for (const { name, defaultValue, tomlType } of plain) {
     test(`${name}: a flag overrides the environment, which overrides the file and the default`, () => {
-      const value = other(name, typeof usual === 'object' ? usual.says : usual);
-      const given: Places = { file: `${name} = ${native === 'switch' ? value : JSON.stringify(value)}` };
+      const value = other(name, typeof defaultValue === 'object' ? defaultValue.description : defaultValue);
+      const given: Places = { file: `${name} = ${tomlType === 'switch' ? value : JSON.stringify(value)}` };
       const source = (places: Places): string =>
-        settled(places).settled.find(({ setting }) => setting.name === name)?.where ?? '';
+        resolved(places).resolved.find(({ setting }) => setting.name === name)?.where ?? '';
       assert.equal(source({}), 'default');
       assert.equal(source(given), 'torc.toml, line 1');
-      assert.equal(source({ ...given, environment: { [variableOf(name)]: value } }), variableOf(name));
       assert.equal(
-        source({ ...given, environment: { [variableOf(name)]: value }, flags: { [name]: value } }),
+        source({ ...given, environment: { [environmentVariableOf(name)]: value } }),
+        environmentVariableOf(name),
+      );
+      assert.equal(
+        source({ ...given, environment: { [environmentVariableOf(name)]: value }, flags: { [name]: value } }),
         `--${name}`,
       );
       // All three sources yield the same options, which differ from the defaults.
-      const places = [given, { environment: { [variableOf(name)]: value } }, { flags: { [name]: value } }];
-      const shown = places.map((one) => JSON.stringify({ ...settled(one).options, logger: undefined }));
+      const places = [given, { environment: { [environmentVariableOf(name)]: value } }, { flags: { [name]: value } }];
+      const shown = places.map((one) => JSON.stringify({ ...resolved(one).options, logger: undefined }));
       assert.equal(new Set(shown).size, 1);
       if (name !== 'log-level')
-        assert.notEqual(shown[0], JSON.stringify({ ...settled({}).options, logger: undefined }));
+        assert.notEqual(shown[0], JSON.stringify({ ...resolved({}).options, logger: undefined }));
     });
   }
 });
 
 test('an empty variable counts as unset, and a flag can turn off a boolean set in the file', () => {
-  assert.equal(settled({ environment: { TORC_PORT: '' } }).options.port, 7379);
-  assert.equal(settled({ file: 'salvage = true', flags: { salvage: 'false' } }).options.salvage, false);
+  assert.equal(resolved({ environment: { TORC_PORT: '' } }).options.port, 7379);
+  assert.equal(resolved({ file: 'salvage = true', flags: { salvage: 'false' } }).options.salvage, false);
 });
 
 test('quotes, spaces, case and carriage returns around a value are ignored', () => {
@@ -129,7 +134,7 @@ test('quotes, spaces, case and carriage returns around a value are ignored', () 
     TORC_SALVAGE: 'Yes',
     TORC_NODE: "'n1'",
   };
-  const { options, settled: found } = settled({
+  const { options, resolved: found } = resolved({
     environment: { ...typed, TORC_METRICS_PORT: '""', TORC_DATA: '"/d"\r' },
   });
   assert.deepEqual(
@@ -137,9 +142,9 @@ test('quotes, spaces, case and carriage returns around a value are ignored', () 
     ['warn', 2048 * MIB, 17_001, true, 'n1', '/d'],
   );
   assert.equal(options.metricsPort, undefined);
-  assert.match(printedConfig(START_SETTINGS, found), /^log-level = "warn" .*# TORC_LOG_LEVEL$/m);
+  assert.match(formatEffectiveConfig(START_SETTINGS, found), /^log-level = "warn" .*# TORC_LOG_LEVEL$/m);
   const file = 'log-level = "Error"\nmemory = "2GiB"\nsalvage = "on"\nenable-debug-command = 1';
-  const fromFile = settled({ file }).options;
+  const fromFile = resolved({ file }).options;
   assert.deepEqual([fromFile.logLevel, fromFile.engine?.memoryBytes], ['error', 2048 * MIB]);
   assert.deepEqual([fromFile.salvage, fromFile.debugCommand], [true, true]);
 });
@@ -150,7 +155,7 @@ test('a data directory that has quotes in its name is still found', () => {
     const quoted = `${folder}/"data"`;
     mkdirSync(quoted);
     for (const data of [quoted, `${folder}/other`]) {
-      assert.equal(settled({ environment: { TORC_DATA: data } }).options.dataDirectory, data);
+      assert.equal(resolved({ environment: { TORC_DATA: data } }).options.dataDirectory, data);
     }
   } finally {
     rmSync(folder, { recursive: true });
@@ -161,13 +166,13 @@ test('the variables that Kubernetes sets for services named torc and torc-metric
   const port = 'tcp://10.96.0.12:7379';
   const links = { TORC_PORT: port, TORC_PORT_7379_TCP: port, TORC_METRICS_PORT: 'tcp://10.96.0.13:9464' };
   const environment: Record<string, string | undefined> = { ...links, TORC_SERVICE_PORT: '7379', TORC_MEMORY: '2gb' };
-  dropServiceLinks(environment);
+  dropKubernetesServiceVars(environment);
   assert.deepEqual(environment, { TORC_SERVICE_PORT: '7379', TORC_MEMORY: '2gb' });
 });
 
 test('the memtable defaults to an eighth of a small memory budget, and may not exceed a third', () => {
-  assert.equal(settled({ flags: { memory: '80mb' } }).options.engine?.memtableBytes, 10 * MIB);
-  assert.equal(settled({ flags: { memory: '8gb' } }).options.engine?.memtableBytes, 64 * MIB);
+  assert.equal(resolved({ flags: { memory: '80mb' } }).options.engine?.memtableBytes, 10 * MIB);
+  assert.equal(resolved({ flags: { memory: '8gb' } }).options.engine?.memtableBytes, 64 * MIB);
   assert.match(
     problemsOf(() => plan({ flags: { memory: '80mb', memtable: '27mb' } })).join(),
     /less than three memtables of 27mb/,
@@ -188,7 +193,7 @@ peers = [
   "n2=127.0.0.1:17002",
 ]
 `;
-    const { options } = settled({ file: file.replace('17001/resp=17001', '27001') });
+    const { options } = resolved({ file: file.replace('17001/resp=17001', '27001') });
     assert.deepEqual(
       [options.port, options.engine?.memoryBytes, options.engine?.memtableBytes],
       [17_001, 1024 * MIB, 64 * MIB],
@@ -235,15 +240,15 @@ peers = [
     ['port = 99999', /^torc\.toml, line 1: invalid value "99999" for port: expected an integer from 0 to 65535\.$/],
   ] as const) {
     test(`${JSON.stringify(file)} is rejected with a message that locates or corrects it`, () => {
-      const [first = '', ...others] = problemsOf(() => settled({ file }));
+      const [first = '', ...others] = problemsOf(() => resolved({ file }));
       assert.match(first, problem);
       assert.deepEqual(others, []);
     });
   }
 
   test('reports all invalid settings at once', () => {
-    assert.equal(problemsOf(() => settled({ file: 'nix = 1\nport = true\nnode = 7' })).length, 3);
-    assert.equal(problemsOf(() => settled({ file: 'port = 99999', environment: { TORC_MEMORY: '1.5' } })).length, 2);
+    assert.equal(problemsOf(() => resolved({ file: 'nix = 1\nport = true\nnode = 7' })).length, 3);
+    assert.equal(problemsOf(() => resolved({ file: 'port = 99999', environment: { TORC_MEMORY: '1.5' } })).length, 2);
   });
 });
 
@@ -255,7 +260,7 @@ test('the output of --print-config, used as a --config file, gives the same opti
     { flags: { join: '127.0.0.1:7379', advertise: '127.0.0.2' } },
   ]) {
     const before = plan(places);
-    const after = plan({ file: printedConfig(START_SETTINGS, before.settled) });
+    const after = plan({ file: formatEffectiveConfig(START_SETTINGS, before.resolved) });
     const shown = ({ start }: StartPlan): object => {
       const { host, advertise, bind = [advertise?.host ?? host] } = start.options;
       return {
@@ -269,7 +274,7 @@ test('the output of --print-config, used as a --config file, gives the same opti
 
 test('a member takes its port from --peers, and rejects a conflicting flag or file entry', () => {
   const ring = { node: 'n1', peers: PEERS };
-  const { settled: found, start } = plan({ flags: ring, environment: { TORC_PORT: '5' } });
+  const { resolved: found, start } = plan({ flags: ring, environment: { TORC_PORT: '5' } });
   assert.ok(start.options.peering !== undefined);
   assert.equal(found.find(({ setting }) => setting.name === 'port')?.text, '7001');
   assert.match(
@@ -286,6 +291,6 @@ test('a member takes its port from --peers, and rejects a conflicting flag or fi
 });
 
 test('"off", in upper or lower case, disables --latency-budget and --spare-after', () => {
-  const { options } = settled({ flags: { 'latency-budget': 'OFF', 'spare-after': 'Off' } });
+  const { options } = resolved({ flags: { 'latency-budget': 'OFF', 'spare-after': 'Off' } });
   assert.deepEqual([options.latencyBudgetMs, options.spareAfterMs], [0, Number.POSITIVE_INFINITY]);
 });

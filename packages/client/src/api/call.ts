@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { TorcError, UnknownOutcome } from './errors.ts';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import { checkLevel } from './levels.ts';
 
 export interface CallOptions {
@@ -25,13 +25,13 @@ export class Call {
   /** The write's operation id, if it has one. It is included in an `UnknownOutcome` error. */
   id: string | undefined;
   /** Whether the write may have taken effect. Set before the request is sent. */
-  mayHaveBegun = false;
+  mayHaveTakenEffect = false;
   /** Whether the call runs a script, whose errors have a code of their own. */
   runsScript = false;
   readonly #clock: CallClock;
   readonly #signal: AbortSignal | undefined;
-  #cut: TorcError | undefined;
-  #onCut: (() => void)[] = [];
+  #interruption: TorcError | undefined;
+  #interruptListeners: (() => void)[] = [];
 
   constructor(clock: CallClock, options: CallOptions, timeoutMs: number, isWrite: boolean) {
     const limitMs = options.timeoutMs ?? timeoutMs;
@@ -50,18 +50,18 @@ export class Call {
 
   /** Whether the call has timed out or was aborted. */
   get isOver(): boolean {
-    return this.#cut !== undefined;
+    return this.#interruption !== undefined;
   }
 
   /** Calls `listener` once when the call times out or is aborted; immediately if that has already happened. */
-  whenCut(listener: () => void): void {
-    if (this.#cut === undefined) this.#onCut.push(listener);
+  whenInterrupted(listener: () => void): void {
+    if (this.#interruption === undefined) this.#interruptListeners.push(listener);
     else listener();
   }
 
   /** Throws if the call has timed out or was aborted. */
   check(): void {
-    if (this.#cut !== undefined) throw this.#cut;
+    if (this.#interruption !== undefined) throw this.#interruption;
   }
 
   /** Runs `work`. On a timeout or an abort it rejects immediately, without waiting for `work` to finish. */
@@ -75,7 +75,7 @@ export class Call {
       const finish = (): void => {
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);
-        this.#onCut = [];
+        this.#interruptListeners = [];
       };
       const fail = (error: unknown): void => {
         finish();
@@ -95,7 +95,7 @@ export class Call {
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#clock.setTimer(Math.min(ms, this.leftMs), resolve);
-      this.whenCut(() => {
+      this.whenInterrupted(() => {
         timer.cancel();
         resolve();
       });
@@ -103,12 +103,12 @@ export class Call {
   }
 
   #end(code: 'timed-out' | 'aborted', text: string, cause?: unknown): TorcError {
-    const isUnknown = this.isWrite && this.mayHaveBegun;
+    const isUnknown = this.isWrite && this.mayHaveTakenEffect;
     const options = cause === undefined ? undefined : { cause };
-    this.#cut = isUnknown
+    this.#interruption = isUnknown
       ? new UnknownOutcome(this.id, `${text}: the write may or may not have been applied`, options)
       : new TorcError(code, this.isWrite ? `${text}: nothing was written` : text, options);
-    for (const listener of this.#onCut.splice(0)) listener();
-    return this.#cut;
+    for (const listener of this.#interruptListeners.splice(0)) listener();
+    return this.#interruption;
   }
 }

@@ -27,7 +27,7 @@ export class Context {
   /** Parses the output of `toString`. Throws a `TorcError` with code `invalid` for malformed input. */
   static parse(text: string): Context {
     try {
-      return new Context(vectorOf(typeof text === 'string' ? text : ''));
+      return new Context(decodeHexVector(typeof text === 'string' ? text : ''));
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       throw new TorcError('invalid', `invalid context: ${error.message}`, { cause: error });
@@ -36,7 +36,7 @@ export class Context {
 
   /** @internal */
   get vector(): VersionVector {
-    if (typeof this.#seen === 'string') this.#seen = vectorOf(this.#seen);
+    if (typeof this.#seen === 'string') this.#seen = decodeHexVector(this.#seen);
     return this.#seen;
   }
 
@@ -57,7 +57,7 @@ export class Context {
 }
 
 /** Decodes a hexadecimal version vector. Throws a `CodecError` if it is malformed. @internal */
-export function vectorOf(digits: string): VersionVector {
+export function decodeHexVector(digits: string): VersionVector {
   const bytes = hexBytes(digits);
   if (bytes === undefined) throw new CodecError('expected a hexadecimal string');
   return decodeVector(bytes);

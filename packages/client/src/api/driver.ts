@@ -43,7 +43,7 @@ export interface Applied {
  */
 export type Resolution = 'applied' | 'not-seen';
 
-export interface WriteHow {
+export interface WriteParameters {
   readonly context: Context | undefined;
   /** The time to live in ms. At most one of `expiresInMs` and `expiresAtMs` is set. */
   readonly expiresInMs: number | undefined;
@@ -52,7 +52,7 @@ export interface WriteHow {
 }
 
 /** The channels or patterns of a subscription. */
-export interface Topics {
+export interface SubscriptionTopics {
   readonly names: readonly Uint8Array[];
   readonly arePatterns: boolean;
 }
@@ -75,13 +75,13 @@ export interface MessageSink {
  * - The driver owns the arrays that are passed to it.
  * - A write that may have taken effect rejects with `unknown`. Any other code but `script` means that nothing was
  *   written.
- * - `call.mayHaveBegun` is set before a write can take effect.
+ * - `call.mayHaveTakenEffect` is set before a write can take effect.
  * - Work for a call that has timed out or was aborted is abandoned where possible.
  * - A method that does not need to wait returns or throws synchronously.
  */
 export interface StoreDriver {
   read(key: Uint8Array, call: Call): Reading | Promise<Reading>;
-  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Applied | Promise<Applied>;
+  write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: Call): Applied | Promise<Applied>;
   /** Returns whether the key had a value. */
   remove(key: Uint8Array, call: Call): boolean | Promise<boolean>;
   /** Yields pages of the keys that start with `prefix`. Each page is a separate `Call` with its own timeout. */
@@ -97,6 +97,6 @@ export interface StoreDriver {
   /** Returns the number of receivers. */
   publish(channel: Uint8Array, payload: Uint8Array, call: Call): number | Promise<number>;
   /** Completes when the subscription is active. It stays active until `sink` has ended. */
-  subscribe(topics: Topics, sink: MessageSink, call: Call): void | Promise<void>;
+  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: Call): void | Promise<void>;
   close(): Promise<void>;
 }

@@ -1,5 +1,5 @@
 /** Validates a consistency level that the application passes in. */
-import { isLevel, MAX_REPLICAS, NAMED_LEVELS, type Level } from '@torc/base/level';
+import { isLevel, MAX_REPLICAS, NAMED_LEVELS, type Level } from '@torc/base/consistency-level';
 import { TorcError } from './errors.ts';
 
 /** Throws a `TorcError` with code `invalid` for an unknown level. */

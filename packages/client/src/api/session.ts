@@ -10,19 +10,19 @@
  *   the session forgets it and reads that key at level `strict` from then on.
  */
 import { hintActorOf } from '@torc/base/record/dot';
-import { bytesOf, nameOf, type Bytes, type NodeBuffer } from './bytes.ts';
+import { bytesOf, mapKeyOf, type Bytes, type NodeBuffer } from './bytes.ts';
 import type { CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading } from './driver.ts';
 import { TorcError } from './errors.ts';
-import { oneOf, type GetOptions, type PutOptions, type Store } from './store.ts';
+import { singleValueOf, type GetOptions, type PutOptions, type Store } from './store.ts';
 
 /**
  * Maximum number of keys in a session; calls on further keys fail with `busy`. Published in `docs/reference/limits.md`.
  */
 export const SESSION_KEYS = 65_536;
 
-interface Remembered {
+interface KeyState {
   readonly seen: Context;
   /** Whether the session must read this key at consistency level `strict`. */
   readonly isStrict: boolean;
@@ -34,7 +34,7 @@ interface Remembered {
  */
 export class Session {
   readonly #store: Pick<Store, 'read' | 'put' | 'delete'>;
-  readonly #keys = new Map<string, Remembered>();
+  readonly #keys = new Map<string, KeyState>();
 
   /** @internal */
   constructor(store: Pick<Store, 'read' | 'put' | 'delete'>) {
@@ -43,7 +43,7 @@ export class Session {
 
   /** Like `Store.get`, with the session's guarantees. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return oneOf(await this.read(key, options), options.resolver);
+    return singleValueOf(await this.read(key, options), options.resolver);
   }
 
   /** Like `Store.read`, with the session's guarantees. */
@@ -58,7 +58,7 @@ export class Session {
       // versions. Skip this if a concurrent call recorded more versions during the read, because they may be newer than
       // the read's reply.
       if (known !== undefined && known.seen.covers(this.#keys.get(name)?.seen ?? known.seen))
-        this.#forgetUndone(name, known, reading);
+        this.#forgetRolledBack(name, known, reading);
     }
     if (!this.#isNewEnough(name, reading)) {
       throw new TorcError(
@@ -87,14 +87,14 @@ export class Session {
   }
 
   #admit(key: Bytes): string {
-    const name = nameOf(bytesOf('key', key));
+    const name = mapKeyOf(bytesOf('key', key));
     if (!this.#keys.has(name) && this.#keys.size >= SESSION_KEYS) {
       throw new TorcError('busy', `the session has reached its limit of ${SESSION_KEYS} keys: start a new session`);
     }
     return name;
   }
 
-  #forgetUndone(name: string, { seen }: Remembered, { context, met }: Reading): void {
+  #forgetRolledBack(name: string, { seen }: KeyState, { context, met }: Reading): void {
     if (met !== 'linearizable' || context.covers(seen)) return;
     const hinted = Context.of(seen.vector.filter(({ actor }) => actor >= hintActorOf(0)));
     if (context.covers(hinted)) this.#keys.set(name, { seen: context, isStrict: true });
@@ -105,7 +105,7 @@ export class Session {
     return known === undefined || context.covers(known.seen);
   }
 
-  #remember(name: string, { seen, isStrict }: Remembered): void {
+  #remember(name: string, { seen, isStrict }: KeyState): void {
     const known = this.#keys.get(name);
     this.#keys.set(name, {
       seen: known === undefined ? seen : known.seen.union(seen),

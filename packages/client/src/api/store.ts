@@ -3,10 +3,10 @@
  * copies arguments, and handles contexts, siblings, timeouts and abort signals.
  */
 import { groupBy } from '@torc/base/group-by';
-import { bufferOf, bytesOf, nameOf, type Bytes, type NodeBuffer } from './bytes.ts';
+import { bufferOf, bytesOf, mapKeyOf, type Bytes, type NodeBuffer } from './bytes.ts';
 import { Call, type CallClock, type CallOptions } from './call.ts';
 import { Context } from './context.ts';
-import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from './driver.ts';
+import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
 import { rawCommandOf } from './raw-command.ts';
 import type { Resolver } from './resolvers.ts';
@@ -101,7 +101,7 @@ export class Store {
 
   /** Returns the value of a key, or `undefined` if it does not exist. Siblings are merged with `options.resolver`. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return oneOf(await this.read(key, options), options.resolver);
+    return singleValueOf(await this.read(key, options), options.resolver);
   }
 
   /** Returns all values of a key, and the context for a write that supersedes them. */
@@ -112,7 +112,7 @@ export class Store {
   /** Writes a value. Resolves once it is durable on as many replicas as the consistency level requires. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Applied> {
     return this.#call(options, true, (call) =>
-      this.#driver.write(bytesOf('key', key), bytesOf('value', value), howOf(options), call),
+      this.#driver.write(bytesOf('key', key), bytesOf('value', value), writeParametersOf(options), call),
     );
   }
 
@@ -148,9 +148,9 @@ export class Store {
     const endMs = this.#clock.monotonicMs() + (options.timeoutMs ?? this.#options.timeoutMs);
     return runInKeyOrder(
       copied,
-      ({ key }) => nameOf(key),
+      ({ key }) => mapKeyOf(key),
       batchWindow,
-      (operation) => this.#one(operation, { ...options, timeoutMs: endMs - this.#clock.monotonicMs() }),
+      (operation) => this.#runOperation(operation, { ...options, timeoutMs: endMs - this.#clock.monotonicMs() }),
     );
   }
 
@@ -238,7 +238,7 @@ export class Store {
     return this.#closing;
   }
 
-  async #one(operation: BatchOperation, options: CallOptions): Promise<BatchResult> {
+  async #runOperation(operation: BatchOperation, options: CallOptions): Promise<BatchResult> {
     try {
       // Do not start an operation after the batch's deadline.
       if (!((options.timeoutMs ?? 1) > 0))
@@ -268,7 +268,7 @@ export class Store {
 }
 
 /** Reduces the values of a read to the single value that `get` returns. */
-export function oneOf({ values }: Reading, resolver: Resolver | undefined): NodeBuffer | undefined {
+export function singleValueOf({ values }: Reading, resolver: Resolver | undefined): NodeBuffer | undefined {
   const [first, ...others] = values;
   if (first === undefined) return undefined;
   if (resolver !== undefined) return bufferOf(resolver([first, ...others]));
@@ -276,7 +276,7 @@ export function oneOf({ values }: Reading, resolver: Resolver | undefined): Node
   throw new TorcError('conflict', `the key has ${values.length} concurrent values: use read(), or pass a resolver`);
 }
 
-function howOf({ context, expiresInMs, expiresAtMs, id }: PutOptions): WriteHow {
+function writeParametersOf({ context, expiresInMs, expiresAtMs, id }: PutOptions): WriteParameters {
   for (const ms of [expiresInMs, expiresAtMs]) {
     if (ms === undefined || (Number.isSafeInteger(ms) && ms > 0)) continue;
     throw new TorcError('invalid', 'expiresInMs and expiresAtMs must be positive integers');

@@ -12,8 +12,8 @@
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
-import type { Link, LinkEvents, Machine } from './machine.ts';
-import type { Setup } from './setup.ts';
+import type { ClientSocket, ClientSocketEvents, Platform } from './platform.ts';
+import type { ConnectionSetup } from './setup.ts';
 
 export interface PipelineLimits {
   /** Maximum number of pending requests, including those not sent yet. */
@@ -29,13 +29,13 @@ export const DEFAULT_PIPELINE_LIMITS: PipelineLimits = { requests: 4096, bytes: 
 export class ConnectionLost extends Error {
   override readonly name = 'ConnectionLost';
   /** Whether the request was sent, and so may have reached the node. */
-  readonly hadLeft: boolean;
+  readonly wasSent: boolean;
   /** Whether the node rejected a setup request (AUTH or SELECT). */
   readonly isRefusal: boolean;
 
-  constructor(why: string, hadLeft: boolean, isRefusal = false) {
+  constructor(why: string, wasSent: boolean, isRefusal = false) {
     super(why);
-    this.hadLeft = hadLeft;
+    this.wasSent = wasSent;
     this.isRefusal = isRefusal;
   }
 }
@@ -46,57 +46,57 @@ export class PipelineFull extends Error {
 }
 
 /** The error that a node sends when it is at its connection limit. It then reads no requests from the connection. */
-const TURNED_AWAY = 'ERR max number of clients reached';
+const MAX_CLIENTS_ERROR = 'ERR max number of clients reached';
 
 /** The pipeline's interface to the caller of one request. */
-export interface Asker {
+export interface Requester {
   readonly isOver: boolean;
   /**
    * True for a request that the client library issues internally, so that no caller awaits its reply. A graceful close
    * of the connection does not wait for such a reply.
    */
-  readonly isAlone?: boolean;
+  readonly isInternal?: boolean;
   /** Called just before the request is sent. */
-  leaves(): void;
+  onSend(): void;
 }
 
-interface Waiting {
+interface PendingRequest {
   readonly bytes: Uint8Array;
-  readonly asker: Asker;
-  hasLeft: boolean;
+  readonly requester: Requester;
+  isSent: boolean;
   readonly resolve: (reply: Reply) => void;
   readonly reject: (error: Error) => void;
 }
 
 export class Pipeline {
-  readonly #link: Link;
+  readonly #link: ClientSocket;
   readonly #limits: PipelineLimits;
   readonly #decoder = new ReplyDecoder(DEFAULT_REPLY_LIMITS);
-  #waiting: Waiting[] = [];
+  #waiting: PendingRequest[] = [];
   /** The number of requests at the front of `#waiting` that have been sent. */
-  #left = 0;
+  #sentCount = 0;
   #bytes = 0;
   /** Whether the connection is established and its setup has succeeded. */
   #isOpen = false;
   /** The number of setup requests that have not been answered yet. */
-  #ungranted: number;
+  #pendingSetupCount: number;
   #isFlushing = false;
   #ended: { readonly why: string; readonly isRefusal: boolean } | undefined;
   readonly #onEnd: (why: string) => void;
-  #heard = 0;
+  #receivedChunks = 0;
   #isRetired = false;
 
   constructor(
-    machine: Machine,
+    platform: Platform,
     address: string,
     limits: PipelineLimits,
     onEnd: (why: string) => void,
-    { requests, tls }: Setup = { requests: [], tls: undefined },
+    { requests, tls }: ConnectionSetup = { requests: [], tls: undefined },
   ) {
     this.#limits = limits;
     this.#onEnd = onEnd;
-    this.#ungranted = requests.length;
-    const events: LinkEvents = {
+    this.#pendingSetupCount = requests.length;
+    const events: ClientSocketEvents = {
       opened: () => {
         if (requests.length === 0) this.#open();
         else this.#link.write(Buffer.concat(requests));
@@ -104,7 +104,7 @@ export class Pipeline {
       data: (bytes) => this.#take(bytes),
       closed: (why) => this.#end(why),
     };
-    this.#link = machine.dial(address, events, tls);
+    this.#link = platform.dial(address, events, tls);
   }
 
   get hasEnded(): boolean {
@@ -112,12 +112,12 @@ export class Pipeline {
   }
 
   /** The number of chunks received so far. Callers compare it over time to detect an unresponsive node. */
-  get heard(): number {
-    return this.#heard;
+  get receivedChunks(): number {
+    return this.#receivedChunks;
   }
 
   /** Rejects with `ConnectionLost` or `PipelineFull`. A RESP error reply resolves like any other reply. */
-  ask(bytes: Uint8Array, asker: Asker): Promise<Reply> {
+  ask(bytes: Uint8Array, requester: Requester): Promise<Reply> {
     if (this.#ended !== undefined) {
       return Promise.reject(new ConnectionLost(this.#ended.why, false, this.#ended.isRefusal));
     }
@@ -125,7 +125,7 @@ export class Pipeline {
     if (isFull) return Promise.reject(new PipelineFull('too many pending requests on this connection'));
     this.#bytes += bytes.length;
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ bytes, asker, hasLeft: false, resolve, reject });
+      this.#waiting.push({ bytes, requester, isSent: false, resolve, reject });
       this.#flushSoon();
     });
   }
@@ -139,7 +139,7 @@ export class Pipeline {
   /** Closes the connection as soon as no caller is waiting for a reply. No new requests may follow. */
   retire(): void {
     this.#isRetired = true;
-    const isMissed = this.#waiting.some(({ asker }) => !asker.isOver && asker.isAlone !== true);
+    const isMissed = this.#waiting.some(({ requester }) => !requester.isOver && requester.isInternal !== true);
     if (!isMissed) this.#link.destroy();
   }
 
@@ -163,27 +163,27 @@ export class Pipeline {
 
   #flush(): void {
     if (this.#ended !== undefined) return;
-    const fresh = this.#waiting.splice(this.#left);
-    const leaving = fresh.filter(({ asker }) => !asker.isOver);
-    for (const gone of fresh) if (gone.asker.isOver) this.#giveUp(gone);
+    const fresh = this.#waiting.splice(this.#sentCount);
+    const leaving = fresh.filter(({ requester }) => !requester.isOver);
+    for (const gone of fresh) if (gone.requester.isOver) this.#rejectCancelled(gone);
     if (leaving.length === 0) return;
     for (const waiting of leaving) {
-      waiting.hasLeft = true;
-      waiting.asker.leaves();
+      waiting.isSent = true;
+      waiting.requester.onSend();
       this.#waiting.push(waiting);
     }
-    this.#left = this.#waiting.length;
+    this.#sentCount = this.#waiting.length;
     const parts = leaving.map(({ bytes }) => bytes);
     this.#link.write(parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts));
   }
 
-  #giveUp({ bytes, reject }: Waiting): void {
+  #rejectCancelled({ bytes, reject }: PendingRequest): void {
     this.#bytes -= bytes.length;
     reject(new ConnectionLost('the request was cancelled before it was sent', false));
   }
 
   #take(bytes: Uint8Array): void {
-    this.#heard += 1;
+    this.#receivedChunks += 1;
     try {
       this.#decoder.push(bytes);
       for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) this.#answer(reply);
@@ -196,27 +196,27 @@ export class Pipeline {
 
   #answer(reply: Reply): void {
     if (reply instanceof PushReply || this.#ended !== undefined) return;
-    if (reply instanceof ErrorReply && reply.text.startsWith(TURNED_AWAY)) {
-      for (const waiting of this.#waiting) waiting.hasLeft = false;
+    if (reply instanceof ErrorReply && reply.text.startsWith(MAX_CLIENTS_ERROR)) {
+      for (const waiting of this.#waiting) waiting.isSent = false;
       this.#end(reply.text);
       return this.#link.destroy();
     }
-    if (!this.#isOpen) return this.#granted(reply);
-    const first = this.#left > 0 ? this.#waiting.shift() : undefined;
+    if (!this.#isOpen) return this.#onSetupReply(reply);
+    const first = this.#sentCount > 0 ? this.#waiting.shift() : undefined;
     if (first === undefined) throw new CodecError('received a reply without a pending request');
-    this.#left -= 1;
+    this.#sentCount -= 1;
     this.#bytes -= first.bytes.length;
     first.resolve(reply);
     if (this.#isRetired) this.retire();
   }
 
   /** Handles the reply to a setup request. */
-  #granted(reply: Reply): void {
-    this.#ungranted -= 1;
+  #onSetupReply(reply: Reply): void {
+    this.#pendingSetupCount -= 1;
     if (reply instanceof ErrorReply) {
       this.#end(reply.text, true);
       this.#link.destroy();
-    } else if (this.#ungranted === 0) this.#open();
+    } else if (this.#pendingSetupCount === 0) this.#open();
   }
 
   #end(why: string, isRefusal = false): void {
@@ -224,9 +224,9 @@ export class Pipeline {
     this.#ended = { why, isRefusal };
     const waiting = this.#waiting;
     this.#waiting = [];
-    this.#left = 0;
+    this.#sentCount = 0;
     this.#bytes = 0;
-    for (const { hasLeft, reject } of waiting) reject(new ConnectionLost(why, hasLeft, isRefusal));
+    for (const { isSent, reject } of waiting) reject(new ConnectionLost(why, isSent, isRefusal));
     this.#onEnd(why);
   }
 }

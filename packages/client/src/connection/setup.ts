@@ -18,13 +18,13 @@ export interface Credentials {
   readonly tls?: TlsOptions | undefined;
 }
 
-export interface Setup {
+export interface ConnectionSetup {
   readonly tls: TlsOptions | undefined;
   /** Setup requests, all of which must succeed. */
   readonly requests: readonly Uint8Array[];
 }
 
-export function setupOf({ user, password, tls }: Credentials, bucket: number): Setup {
+export function connectionSetupOf({ user, password, tls }: Credentials, bucket: number): ConnectionSetup {
   const login = user === undefined ? [password] : [user, password ?? ''];
   const words = login.filter((word) => word !== undefined).map((word) => Buffer.from(word));
   const auth = words.length === 0 ? [] : [commandBytes(['AUTH', ...words])];
@@ -32,6 +32,6 @@ export function setupOf({ user, password, tls }: Credentials, bucket: number): S
 }
 
 /** Whether an error reply is an authentication or permission failure. */
-export function isDenial(text: string): boolean {
+export function isAuthError(text: string): boolean {
   return /^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH) /.test(text);
 }

@@ -1,6 +1,6 @@
 /** The transport that carries a command to a node and returns its reply, over a socket or within the process. */
 import type { Reply } from '@torc/wire/resp/reply';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { Call } from '../api/call.ts';
 import type { StoreDriver } from '../api/driver.ts';
 
@@ -16,7 +16,7 @@ export interface Request {
   /** Whether the command may wait for other clients, so that it must not share a connection. */
   readonly mayBlock?: boolean;
   /** Whether this is a read that any replica may answer. */
-  readonly readsAnyCopy?: boolean;
+  readonly readsAnyReplica?: boolean;
   /**
    * Whether the command accepts the `MET` option. With that option, the reply says whether the operation was
    * linearizable or only eventually consistent.
@@ -29,9 +29,9 @@ export interface Request {
   readonly connectionLevel?: Level | undefined;
 }
 
-export interface Channel extends Pick<StoreDriver, 'subscribe'> {
+export interface CommandChannel extends Pick<StoreDriver, 'subscribe'> {
   /** Whether the server is a standalone node of an earlier release, which supports only Redis commands. */
-  readonly isPlain: boolean;
+  readonly isRedisOnly: boolean;
   /** Returns a successful reply. Failures are thrown, according to the contract of `StoreDriver`. */
   ask(request: Request, call: Call): Reply | Promise<Reply>;
   close(): Promise<void>;

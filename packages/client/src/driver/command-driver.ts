@@ -2,25 +2,33 @@
 import { asciiBytes, equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Reply } from '@torc/wire/resp/reply';
-import type { Level } from '@torc/base/level';
-import { hexText, idText } from '@torc/base/hex';
+import type { Level } from '@torc/base/consistency-level';
+import { hexText, operationIdText } from '@torc/base/hex';
 import type { Call } from '../api/call.ts';
-import type { Applied, MessageSink, Reading, Resolution, StoreDriver, Topics, WriteHow } from '../api/driver.ts';
+import type {
+  Applied,
+  MessageSink,
+  Reading,
+  Resolution,
+  StoreDriver,
+  SubscriptionTopics,
+  WriteParameters,
+} from '../api/driver.ts';
 import { TorcError, type TorcErrorCode } from '../api/errors.ts';
 import type { RawCommand } from '../api/raw-command.ts';
 import type { ScriptValue } from '../api/script-value.ts';
 import {
-  appliedOf,
-  pageOf,
-  plainReadingOf,
-  readingOf,
-  receiversOf,
-  removedOf,
-  resolutionOf,
-  scriptValueOf,
-  unknownOf,
-} from './answers.ts';
-import type { Argument, Channel, Request } from './channel.ts';
+  parseTorcPutReply,
+  parseScanReply,
+  parseGetReply,
+  parseTorcGetReply,
+  parsePublishReply,
+  parseDelReply,
+  parseResolveReply,
+  parseEvalReply,
+  toUnknownOutcome,
+} from './reply-parsers.ts';
+import type { Argument, CommandChannel, Request } from './channel.ts';
 
 const PAGE_KEYS = 1000;
 /** TORC.SCAN fails with these on an older release, for a user who may only SCAN, and rather than repeat keys. */
@@ -35,10 +43,10 @@ export interface DriverOptions {
 }
 
 export class CommandDriver implements StoreDriver {
-  readonly #channel: Channel;
+  readonly #channel: CommandChannel;
   readonly #options: DriverOptions;
 
-  constructor(channel: Channel, options: DriverOptions = {}) {
+  constructor(channel: CommandChannel, options: DriverOptions = {}) {
     this.#channel = channel;
     this.#options = options;
   }
@@ -46,15 +54,15 @@ export class CommandDriver implements StoreDriver {
   read(key: Uint8Array, call: Call): Reading | Promise<Reading> {
     const level = call.level ?? this.#options.readLevel;
     const options = levelWords(level);
-    if (this.#isPlain(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, plainReadingOf);
-    const [args, readsAnyCopy] = [['TORC.GET', key, ...options], level === 'one' || level === 1];
-    return this.#ask(call, { key, args, mayRepeat: true, wantsMet: true, readsAnyCopy }, readingOf);
+    if (this.#isRedisOnly(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, parseGetReply);
+    const [args, readsAnyReplica] = [['TORC.GET', key, ...options], level === 'one' || level === 1];
+    return this.#ask(call, { key, args, mayRepeat: true, wantsMet: true, readsAnyReplica }, parseTorcGetReply);
   }
 
-  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Applied | Promise<Applied> {
+  write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: Call): Applied | Promise<Applied> {
     const { freshId, retryBlindWrites = false, writeLevel } = this.#options;
     const { context, expiresInMs, expiresAtMs } = how;
-    const isNamed = freshId !== undefined && !this.#channel.isPlain;
+    const isNamed = freshId !== undefined && !this.#channel.isRedisOnly;
     const id = how.id ?? (isNamed ? asciiBytes(hexText(freshId())) : undefined);
     const words: Argument[] = [key, value];
     if (expiresInMs !== undefined) words.push('PX', String(expiresInMs));
@@ -62,32 +70,38 @@ export class CommandDriver implements StoreDriver {
     const options: Argument[] = context === undefined ? [] : ['CONTEXT', context.toString()];
     if (id !== undefined) options.push('ID', id);
     options.push(...levelWords(call.level ?? writeLevel));
-    if (this.#isPlain(options)) {
+    if (this.#isRedisOnly(options)) {
       return this.#ask(call, { key, args: ['SET', ...words], mayRepeat: false }, () => ({ dot: '', homes: [] }));
     }
-    call.id = id && idText(id);
+    call.id = id && operationIdText(id);
     const mayRepeat = id !== undefined && (context !== undefined || retryBlindWrites);
-    return this.#ask(call, { key, args: ['TORC.PUT', ...words, ...options], mayRepeat, wantsMet: true }, appliedOf);
+    return this.#ask(
+      call,
+      { key, args: ['TORC.PUT', ...words, ...options], mayRepeat, wantsMet: true },
+      parseTorcPutReply,
+    );
   }
 
   remove(key: Uint8Array, call: Call): boolean | Promise<boolean> {
     const level = call.level ?? this.#options.writeLevel;
-    const connectionLevel = this.#isPlain(levelWords(level)) ? undefined : (level ?? 'quorum');
-    return this.#ask(call, { key, args: ['DEL', key], mayRepeat: false, connectionLevel }, removedOf);
+    const connectionLevel = this.#isRedisOnly(levelWords(level)) ? undefined : (level ?? 'quorum');
+    return this.#ask(call, { key, args: ['DEL', key], mayRepeat: false, connectionLevel }, parseDelReply);
   }
 
   async *pages(prefix: Uint8Array, beginCall: () => Call): AsyncGenerator<readonly Uint8Array[], void, undefined> {
     const match = prefix.length === 0 ? [] : ['MATCH', globOf(prefix)];
     let cursor = '0';
-    const pageBy = (name: string): Promise<ReturnType<typeof pageOf>> => {
+    const pageBy = (name: string): Promise<ReturnType<typeof parseScanReply>> => {
       const call = beginCall();
       const level = call.level ?? this.#options.readLevel;
-      const connectionLevel = this.#channel.isPlain ? undefined : (level ?? 'quorum');
+      const connectionLevel = this.#channel.isRedisOnly ? undefined : (level ?? 'quorum');
       const args = [name, cursor, ...match, 'COUNT', String(PAGE_KEYS)];
-      return call.run(() => this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, pageOf));
+      return call.run(() =>
+        this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, parseScanReply),
+      );
     };
     // With `--key-scope node`, SCAN covers only the node that answers. Both commands have the same cursors.
-    let name = this.#channel.isPlain ? 'SCAN' : 'TORC.SCAN';
+    let name = this.#channel.isRedisOnly ? 'SCAN' : 'TORC.SCAN';
     do {
       const page = await pageBy(name).catch((error: unknown) => {
         if (name === 'SCAN' || !(error instanceof TorcError && NEEDS_PLAIN_SCAN.has(error.code))) throw error;
@@ -104,7 +118,7 @@ export class CommandDriver implements StoreDriver {
 
   resolve(key: Uint8Array, id: string, call: Call): Resolution | Promise<Resolution> {
     const args = ['TORC.RESOLVE', key, id, ...levelWords(call.level ?? this.#options.readLevel)];
-    return this.#ask(call, { key, args, mayRepeat: true }, resolutionOf);
+    return this.#ask(call, { key, args, mayRepeat: true }, parseResolveReply);
   }
 
   eval(
@@ -113,25 +127,33 @@ export class CommandDriver implements StoreDriver {
     rest: readonly Uint8Array[],
     call: Call,
   ): ScriptValue | Promise<ScriptValue> {
-    const connectionLevel = this.#channel.isPlain ? undefined : (call.level ?? this.#options.writeLevel ?? 'quorum');
+    const connectionLevel = this.#channel.isRedisOnly
+      ? undefined
+      : (call.level ?? this.#options.writeLevel ?? 'quorum');
     const args = ['EVAL', source, String(keys.length), ...keys, ...rest];
     call.runsScript = true;
-    return this.#ask(call, { key: keys[0], args, mayRepeat: false, connectionLevel }, scriptValueOf);
+    return this.#ask(call, { key: keys[0], args, mayRepeat: false, connectionLevel }, parseEvalReply);
   }
 
   command({ words, mayBlock, runsScript }: RawCommand, call: Call): ScriptValue | Promise<ScriptValue> {
-    const connectionLevel = this.#channel.isPlain ? undefined : (call.level ?? this.#options.writeLevel ?? 'quorum');
+    const connectionLevel = this.#channel.isRedisOnly
+      ? undefined
+      : (call.level ?? this.#options.writeLevel ?? 'quorum');
     call.runsScript = runsScript;
     // The first argument is usually the key. If it is not, the node forwards the command.
     const request = { key: words[1], args: words, mayRepeat: false, isRaw: true, mayBlock, connectionLevel } as const;
-    return this.#ask(call, request, scriptValueOf);
+    return this.#ask(call, request, parseEvalReply);
   }
 
   publish(channel: Uint8Array, payload: Uint8Array, call: Call): number | Promise<number> {
-    return this.#ask(call, { key: undefined, args: ['PUBLISH', channel, payload], mayRepeat: false }, receiversOf);
+    return this.#ask(
+      call,
+      { key: undefined, args: ['PUBLISH', channel, payload], mayRepeat: false },
+      parsePublishReply,
+    );
   }
 
-  subscribe(topics: Topics, sink: MessageSink, call: Call): void | Promise<void> {
+  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: Call): void | Promise<void> {
     return this.#channel.subscribe(topics, sink, call);
   }
 
@@ -143,8 +165,8 @@ export class CommandDriver implements StoreDriver {
    * Whether the server is an old standalone node that supports only Redis commands. Throws `unsupported` if it is and
    * the call needs Torc-specific `options`.
    */
-  #isPlain(options: readonly Argument[]): boolean {
-    if (!this.#channel.isPlain || options.length === 0) return this.#channel.isPlain;
+  #isRedisOnly(options: readonly Argument[]): boolean {
+    if (!this.#channel.isRedisOnly || options.length === 0) return this.#channel.isRedisOnly;
     throw new TorcError(
       'unsupported',
       'this standalone node runs an old release without consistency levels, causal contexts or write ids: upgrade it',
@@ -163,7 +185,7 @@ function resultOf<T>(reply: Reply, call: Call, read: (reply: Reply) => T): T {
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     const wrapped = new TorcError('protocol', `a node sent a malformed reply: ${error.message}`, { cause: error });
-    throw call.isWrite ? unknownOf(wrapped, call) : wrapped;
+    throw call.isWrite ? toUnknownOutcome(wrapped, call) : wrapped;
   }
 }
 

@@ -6,18 +6,18 @@ import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import { ConnectionLost, Pipeline, type PipelineLimits } from '../connection/pipeline.ts';
-import type { Machine } from '../connection/machine.ts';
-import type { Setup } from '../connection/setup.ts';
+import type { Platform } from '../connection/platform.ts';
+import type { ConnectionSetup } from '../connection/setup.ts';
 import type { Argument } from '../driver/channel.ts';
 
-const FIRST_PAUSE_MS = 50;
-const MAX_PAUSE_MS = 2000;
+const FIRST_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 2000;
 
 export interface EndpointOptions {
   readonly address: string;
-  readonly setup: Setup;
+  readonly setup: ConnectionSetup;
   readonly limits: PipelineLimits;
   /** Called when the connection fails. */
   readonly lost: () => void;
@@ -25,7 +25,7 @@ export interface EndpointOptions {
 
 export class Endpoint {
   readonly address: string;
-  readonly #machine: Machine;
+  readonly #platform: Platform;
   readonly #options: EndpointOptions;
   #pipeline: Pipeline | undefined;
   /** Replaced connections that still have pending requests. */
@@ -37,40 +37,40 @@ export class Endpoint {
   #connectionLevel: Level = 'quorum';
   #isClosed = false;
   #failures = 0;
-  #pauseUntilMs = 0;
+  #backoffUntilMs = 0;
 
-  constructor(machine: Machine, options: EndpointOptions) {
+  constructor(platform: Platform, options: EndpointOptions) {
     this.address = options.address;
-    this.#machine = machine;
+    this.#platform = platform;
     this.#options = options;
   }
 
   /** Whether the node is in backoff after a recent failure. Other nodes are tried first. */
   get isPaused(): boolean {
-    return this.#machine.clock.monotonicMs() < this.#pauseUntilMs;
+    return this.#platform.clock.monotonicMs() < this.#backoffUntilMs;
   }
 
   /** Sends a command. `connectionLevel` is set on the connection first, for commands that have no `LEVEL` option. */
   async ask(args: readonly Argument[], call: Call, connectionLevel?: Level): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
     const pipeline = this.#connected();
-    const heard = pipeline.heard;
-    call.whenCut(() => {
+    const receivedChunks = pipeline.receivedChunks;
+    call.whenInterrupted(() => {
       // If the call timed out and nothing arrived on the connection since the call began, the connection may be dead.
       // Open a new connection for later calls, but keep the old one open for pending calls that have not timed out yet.
-      if (call.leftMs === 0 && pipeline.heard === heard && this.#pipeline === pipeline) {
+      if (call.leftMs === 0 && pipeline.receivedChunks === receivedChunks && this.#pipeline === pipeline) {
         this.#pipeline = undefined;
         this.#retired.add(pipeline);
-        this.#broke();
+        this.#onFailure();
       }
       if (this.#retired.has(pipeline)) pipeline.retire();
     });
-    const asker = {
+    const requester = {
       get isOver(): boolean {
         return call.isOver;
       },
-      leaves: (): void => {
-        call.mayHaveBegun = true;
+      onSend: (): void => {
+        call.mayHaveTakenEffect = true;
       },
     };
     const request = commandBytes(args);
@@ -84,18 +84,18 @@ export class Endpoint {
       this.#connectionLevel = connectionLevel;
       this.#setLevel(pipeline, level);
     }
-    const reply = await pipeline.ask(request, asker);
+    const reply = await pipeline.ask(request, requester);
     this.#failures = 0;
     return reply;
   }
 
   /** Like `ask`, on a connection that no other command uses meanwhile. A call that is cut short closes it. */
-  async askAlone(args: readonly Argument[], call: Call, connectionLevel?: Level): Promise<Reply> {
+  async askOnOwnConnection(args: readonly Argument[], call: Call, connectionLevel?: Level): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
-    const own = this.#spare ?? new Endpoint(this.#machine, { ...this.#options, lost: () => {} });
+    const own = this.#spare ?? new Endpoint(this.#platform, { ...this.#options, lost: () => {} });
     this.#spare = undefined;
     this.#blocked.add(own);
-    call.whenCut(() => own.close());
+    call.whenInterrupted(() => own.close());
     try {
       const reply = await own.ask(args, call, connectionLevel);
       if (!call.isOver && !own.#isClosed) this.#spare ??= own;
@@ -137,7 +137,7 @@ export class Endpoint {
   #connected(): Pipeline {
     if (this.#pipeline !== undefined && !this.#pipeline.hasEnded) return this.#pipeline;
     const { address, setup, limits } = this.#options;
-    const pipeline = new Pipeline(this.#machine, address, limits, () => this.#ended(pipeline), setup);
+    const pipeline = new Pipeline(this.#platform, address, limits, () => this.#ended(pipeline), setup);
     this.#pipeline = pipeline;
     this.#connectionLevel = 'quorum';
     return pipeline;
@@ -149,8 +149,8 @@ export class Endpoint {
    * validation.
    */
   #setLevel(pipeline: Pipeline, level: Uint8Array): void {
-    const asker = { isOver: false, isAlone: true, leaves: (): void => {} };
-    pipeline.ask(level, asker).then(
+    const requester = { isOver: false, isBarrier: true, onSend: (): void => {} };
+    pipeline.ask(level, requester).then(
       (reply) => {
         if (reply instanceof ErrorReply) pipeline.close();
       },
@@ -162,13 +162,13 @@ export class Endpoint {
 
   #ended(pipeline: Pipeline): void {
     this.#retired.delete(pipeline);
-    if (this.#pipeline === pipeline) this.#broke();
+    if (this.#pipeline === pipeline) this.#onFailure();
   }
 
-  #broke(): void {
+  #onFailure(): void {
     this.#failures += 1;
-    const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(this.#failures - 1, 10));
-    this.#pauseUntilMs = this.#machine.clock.monotonicMs() + pauseMs * (0.5 + this.#machine.fraction() / 2);
+    const pauseMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(this.#failures - 1, 10));
+    this.#backoffUntilMs = this.#platform.clock.monotonicMs() + pauseMs * (0.5 + this.#platform.fraction() / 2);
     this.#options.lost();
   }
 }

@@ -5,40 +5,40 @@
  * old table is used until the new one arrives. Any node accepts any command, so a stale table only costs an extra hop.
  */
 import { CodecError } from '@torc/base/errors';
-import { positionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
+import { ringPositionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
-import type { Machine } from '../connection/machine.ts';
-import { isDenial, type Setup } from '../connection/setup.ts';
+import type { Platform } from '../connection/platform.ts';
+import { isAuthError, type ConnectionSetup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
 import { isClusterDisabled, SlotTable } from './slot-table.ts';
 
-const TABLE_MS = 5000;
-const LEARN_WITHIN_MS = 2000;
+const REFRESH_INTERVAL_MS = 5000;
+const REFRESH_TIMEOUT_MS = 2000;
 const MAX_ENDPOINTS = 1024;
 
-const STAY_MS = 1000;
+const READ_FROM_LEADER_MS = 1000;
 
 export interface EndpointsOptions {
   readonly seeds: readonly string[];
-  readonly setup: Setup;
+  readonly setup: ConnectionSetup;
   /** Whether the client logs in with credentials. If so, its user may be denied some commands. */
   readonly hasLogin: boolean;
   readonly limits: PipelineLimits;
 }
 
 export class Endpoints {
-  readonly #machine: Machine;
+  readonly #platform: Platform;
   readonly #options: EndpointsOptions;
   readonly #endpoints = new Map<string, Endpoint>();
   #table: SlotTable | undefined;
-  readonly #turns = new ReadTurns(() => this.#machine.fraction());
-  #isAlone = false;
-  #isPlain = false;
-  #learnedMs = Number.NEGATIVE_INFINITY;
-  #learning: Promise<void> | undefined;
+  readonly #readBalancer = new ReadBalancer(() => this.#platform.fraction());
+  #isStandalone = false;
+  #isRedisOnly = false;
+  #refreshedMs = Number.NEGATIVE_INFINITY;
+  #refreshing: Promise<void> | undefined;
   #isClosed = false;
   /** The error reply of a node that rejected this client's AUTH or SELECT. */
   #refusal: string | undefined;
@@ -47,13 +47,13 @@ export class Endpoints {
   /**
    * Whether the client's user lacks permission for CLUSTER SLOTS. Without a slot table, all calls go to the seed nodes.
    */
-  #isUnmapped = false;
+  #isSlotTableDenied = false;
   #levelDenial: string | undefined;
   /** The nodes that run with `--cluster-enabled no`. */
   readonly #withoutCluster = new WeakSet<Endpoint>();
 
-  constructor(machine: Machine, options: EndpointsOptions) {
-    this.#machine = machine;
+  constructor(platform: Platform, options: EndpointsOptions) {
+    this.#platform = platform;
     this.#options = options;
   }
 
@@ -61,11 +61,11 @@ export class Endpoints {
    * Whether the configured server is a standalone node running an earlier Torc release, which supports neither
    * consistency levels nor causal contexts.
    */
-  get isPlain(): boolean {
-    return this.#isPlain;
+  get isRedisOnly(): boolean {
+    return this.#isRedisOnly;
   }
 
-  get setup(): Setup {
+  get setup(): ConnectionSetup {
     return this.#options.setup;
   }
 
@@ -79,9 +79,10 @@ export class Endpoints {
    * node rejects the connection setup.
    */
   async begin(): Promise<void> {
-    await this.#learn();
-    if (this.#table !== undefined || this.#isAlone || this.#isUnmapped) return;
-    if (this.#refusal !== undefined) throw new TorcError(isDenial(this.#refusal) ? 'denied' : 'invalid', this.#refusal);
+    await this.#refresh();
+    if (this.#table !== undefined || this.#isStandalone || this.#isSlotTableDenied) return;
+    if (this.#refusal !== undefined)
+      throw new TorcError(isAuthError(this.#refusal) ? 'denied' : 'invalid', this.#refusal);
     const cause = this.#failure;
     const why = cause === undefined ? '' : `: ${cause.message}`;
     throw new TorcError('unavailable', `none of ${this.#options.seeds.join(', ')} can be reached${why}`, { cause });
@@ -89,14 +90,14 @@ export class Endpoints {
 
   /** The nodes to try for a key: its replicas, then the others, and recently failed ones last. */
   inOrder(key: Uint8Array | undefined, access?: 'writes' | 'reads-any-copy'): readonly Endpoint[] {
-    this.#followSoon();
+    this.#refreshIfDue();
     const table = this.#table;
     if (key === undefined || table === undefined) return this.#endpointsOf([]);
     const replicas = table.replicasOf(key);
-    if (access === 'writes') this.#turns.wrote(key, this.#machine.clock.monotonicMs());
+    if (access === 'writes') this.#readBalancer.wrote(key, this.#platform.clock.monotonicMs());
     if (access !== 'reads-any-copy') return this.#endpointsOf(replicas);
     const up = replicas.filter((address) => table.leaders.has(address));
-    const first = this.#turns.pick(key, up, this.#machine.clock.monotonicMs());
+    const first = this.#readBalancer.pick(key, up, this.#platform.clock.monotonicMs());
     return this.#endpointsOf(first === undefined ? replicas : [first, ...replicas]);
   }
 
@@ -110,44 +111,44 @@ export class Endpoints {
 
   /** Returns the endpoint that a `MOVED` reply names, and refreshes the slot table in the background. */
   redirected(address: string): Endpoint {
-    this.doubt();
+    this.refreshInBackground();
     return this.#endpoint(address);
   }
 
   /** Refreshes the slot table in the background, because it may be stale. */
-  doubt(): void {
-    if (!this.#isClosed && !this.#isUnmapped) void this.#learn();
+  refreshInBackground(): void {
+    if (!this.#isClosed && !this.#isSlotTableDenied) void this.#refresh();
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const endpoint of this.#endpoints.values()) endpoint.close();
-    await this.#learning;
+    await this.#refreshing;
   }
 
   #endpoint(address: string): Endpoint {
     const known = this.#endpoints.get(address);
     if (known !== undefined) return known;
     const { setup, limits } = this.#options;
-    const endpoint = new Endpoint(this.#machine, { address, setup, limits, lost: () => this.doubt() });
+    const endpoint = new Endpoint(this.#platform, { address, setup, limits, lost: () => this.refreshInBackground() });
     this.#endpoints.set(address, endpoint);
     return endpoint;
   }
 
-  #followSoon(): void {
-    if (this.#machine.clock.monotonicMs() - this.#learnedMs > TABLE_MS) this.doubt();
+  #refreshIfDue(): void {
+    if (this.#platform.clock.monotonicMs() - this.#refreshedMs > REFRESH_INTERVAL_MS) this.refreshInBackground();
   }
 
-  #learn(): Promise<void> {
-    this.#learning ??= this.#ask().finally(() => {
-      this.#learning = undefined;
+  #refresh(): Promise<void> {
+    this.#refreshing ??= this.#ask().finally(() => {
+      this.#refreshing = undefined;
     });
-    return this.#learning;
+    return this.#refreshing;
   }
 
   /** Requests the slot table from each node in turn, until one answers. */
   async #ask(): Promise<void> {
-    this.#learnedMs = this.#machine.clock.monotonicMs();
+    this.#refreshedMs = this.#platform.clock.monotonicMs();
     for (const endpoint of this.#endpointsOf([]).slice(0, MAX_ENDPOINTS)) {
       if (this.#isClosed) return;
       try {
@@ -162,14 +163,14 @@ export class Endpoints {
   }
 
   async #askOne(endpoint: Endpoint): Promise<boolean> {
-    const call = new Call(this.#machine.clock, {}, LEARN_WITHIN_MS, false);
+    const call = new Call(this.#platform.clock, {}, REFRESH_TIMEOUT_MS, false);
     const reply = await this.#askSlots(endpoint, call);
-    const isFirst = this.#table === undefined && !this.#isAlone;
+    const isFirst = this.#table === undefined && !this.#isStandalone;
     if (reply instanceof ErrorReply) {
       if (reply.code === 'NOAUTH') this.#refusal = reply.text;
       if (reply.code !== 'NOPERM') throw new TorcError('unavailable', reply.text);
       if (isFirst) await this.#probeLevels(endpoint, call);
-      this.#isUnmapped = true;
+      this.#isSlotTableDenied = true;
       return true;
     }
     const table = SlotTable.of(reply);
@@ -179,7 +180,7 @@ export class Endpoints {
       // address that the client was configured with. The address that the node reports could lead to a different
       // server, if the client connects through a tunnel.
       if (this.#levelDenial === undefined) await this.#probeLevels(endpoint, call);
-      this.#isAlone = true;
+      this.#isStandalone = true;
       return true;
     }
     if (isFirst && this.#options.hasLogin) await this.#probeLevels(endpoint, call);
@@ -204,7 +205,7 @@ export class Endpoints {
   async #probeLevels(endpoint: Endpoint, call: Call): Promise<void> {
     const reply = await call.run(() => endpoint.ask(['TORC.LEVEL', 'READ'], call));
     if (reply instanceof ErrorReply && reply.code === 'NOPERM') this.#levelDenial = reply.text;
-    else this.#isPlain = reply instanceof ErrorReply && reply.text !== 'ERR syntax error';
+    else this.#isRedisOnly = reply instanceof ErrorReply && reply.text !== 'ERR syntax error';
   }
 
   #forgetAllBut(addresses: readonly string[]): void {
@@ -224,7 +225,7 @@ export class Endpoints {
  * For one second after this client writes to a slot, its reads of that slot go to the leader. Level `one` does not
  * guarantee read-your-writes, but programs that read immediately after a write tend to expect it.
  */
-class ReadTurns {
+class ReadBalancer {
   /**
    * For each hash slot, the time until which reads go to the leader because this client recently wrote to that slot.
    */
@@ -236,7 +237,7 @@ class ReadTurns {
   }
 
   wrote(key: Uint8Array, nowMs: number): void {
-    this.#stayUntilMs[slotOf(positionOf(key, 0, key.length))] = nowMs + STAY_MS;
+    this.#stayUntilMs[slotOf(ringPositionOf(key, 0, key.length))] = nowMs + READ_FROM_LEADER_MS;
   }
 
   /**
@@ -245,7 +246,7 @@ class ReadTurns {
    * every time.
    */
   pick(key: Uint8Array, replicas: readonly string[], nowMs: number): string | undefined {
-    if (nowMs < (this.#stayUntilMs[slotOf(positionOf(key, 0, key.length))] as number)) return undefined;
+    if (nowMs < (this.#stayUntilMs[slotOf(ringPositionOf(key, 0, key.length))] as number)) return undefined;
     return replicas[Math.floor(this.#fraction() * replicas.length)];
   }
 }

@@ -11,14 +11,14 @@
  */
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Call } from '../api/call.ts';
-import type { MessageSink, Topics } from '../api/driver.ts';
+import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
-import type { Machine } from '../connection/machine.ts';
+import type { Platform } from '../connection/platform.ts';
 import { addressOf } from '../connection/redis-url.ts';
-import { isDenial } from '../connection/setup.ts';
-import { errorOf, unknownOf } from '../driver/answers.ts';
-import type { Channel, Request } from '../driver/channel.ts';
+import { isAuthError } from '../connection/setup.ts';
+import { errorOfReply, toUnknownOutcome } from '../driver/reply-parsers.ts';
+import type { CommandChannel, Request } from '../driver/channel.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Endpoints } from './endpoints.ts';
 import type { RetryBudget } from './retry-budget.ts';
@@ -37,8 +37,8 @@ const MAX_REDIRECTS = 16;
 
 const MOVED = /^MOVED \d+ (\S+):(\d+)$/;
 
-export class RingChannel implements Channel {
-  readonly #machine: Machine;
+export class RingChannel implements CommandChannel {
+  readonly #platform: Platform;
   readonly #endpoints: Endpoints;
   readonly #budget: RetryBudget;
   /**
@@ -47,23 +47,23 @@ export class RingChannel implements Channel {
    */
   #knowsMet = true;
 
-  constructor(machine: Machine, endpoints: Endpoints, budget: RetryBudget) {
-    this.#machine = machine;
+  constructor(platform: Platform, endpoints: Endpoints, budget: RetryBudget) {
+    this.#platform = platform;
     this.#endpoints = endpoints;
     this.#budget = budget;
   }
 
-  get isPlain(): boolean {
-    return this.#endpoints.isPlain;
+  get isRedisOnly(): boolean {
+    return this.#endpoints.isRedisOnly;
   }
 
   close(): Promise<void> {
     return this.#endpoints.close();
   }
 
-  subscribe(topics: Topics, sink: MessageSink, call: Call): Promise<void> {
+  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: Call): Promise<void> {
     const addresses = (): string[] => this.#endpoints.inOrder(undefined).map(({ address }) => address);
-    return new SubscriberLink(this.#machine, { setup: this.#endpoints.setup, topics, sink, call, addresses }).ready;
+    return new SubscriberLink(this.#platform, { setup: this.#endpoints.setup, topics, sink, call, addresses }).ready;
   }
 
   /** Sends a request, and retries it on other nodes where that is safe. */
@@ -94,17 +94,17 @@ export class RingChannel implements Channel {
       if (!isUnreached) refusal = outcome.error;
       const error = isUnreached && !isLost ? (refusal ?? outcome.error) : outcome.error;
       isOpen ||= isLost && call.isWrite;
-      call.mayHaveBegun = isOpen;
+      call.mayHaveTakenEffect = isOpen;
       if (!mayTryAgain || attempt >= MAX_ATTEMPTS || !this.#budget.take())
-        throw isOpen ? unknownOf(error, call) : error;
-      if (isLost) this.#endpoints.doubt();
+        throw isOpen ? toUnknownOutcome(error, call) : error;
+      if (isLost) this.#endpoints.refreshInBackground();
       await call.sleep(this.#backoffMs(attempt));
     }
   }
 
   /** Picks the next node to try, preferring one that this call has not tried yet. */
-  #next({ key, readsAnyCopy }: Request, { isWrite }: Call, tried: Set<string>): Endpoint {
-    const read = readsAnyCopy === true ? 'reads-any-copy' : undefined;
+  #next({ key, readsAnyReplica }: Request, { isWrite }: Call, tried: Set<string>): Endpoint {
+    const read = readsAnyReplica === true ? 'reads-any-copy' : undefined;
     const endpoints = this.#endpoints.inOrder(key, isWrite ? 'writes' : read);
     if (endpoints.every(({ address }) => tried.has(address))) tried.clear();
     const endpoint = endpoints.find(({ address }) => !tried.has(address));
@@ -121,7 +121,7 @@ export class RingChannel implements Channel {
     const asksMet = request.wantsMet === true && this.#knowsMet;
     try {
       const reply = await (request.mayBlock === true
-        ? endpoint.askAlone(args, call, connectionLevel)
+        ? endpoint.askOnOwnConnection(args, call, connectionLevel)
         : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel));
       const [, host, port] = reply instanceof ErrorReply ? (MOVED.exec(reply.text) ?? []) : [];
       if (host !== undefined && redirects < MAX_REDIRECTS) {
@@ -133,7 +133,7 @@ export class RingChannel implements Channel {
           redirects + 1,
         );
       }
-      const error = errorOf(reply, call);
+      const error = errorOfReply(reply, call);
       if (error === undefined) return { reply };
       if (asksMet && error.message === 'ERR syntax error') {
         this.#knowsMet = false;
@@ -147,18 +147,18 @@ export class RingChannel implements Channel {
       }
       if (error instanceof TorcError) return { error, mayTryAgain: false, isLost: false };
       if (!(error instanceof ConnectionLost)) throw error;
-      const { hadLeft, message } = error;
-      if (error.isRefusal && isDenial(message)) {
+      const { wasSent, message } = error;
+      if (error.isRefusal && isAuthError(message)) {
         return { error: new TorcError('denied', message), mayTryAgain: false, isLost: false };
       }
       const lost = new TorcError('unavailable', `no node can be reached: ${message}`, { cause: error });
-      return { error: lost, mayTryAgain: !hadLeft || !call.isWrite || mayRepeat, isLost: hadLeft };
+      return { error: lost, mayTryAgain: !wasSent || !call.isWrite || mayRepeat, isLost: wasSent };
     }
   }
 
   #backoffMs(attempt: number): number {
-    const mostMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(attempt, 10));
-    return mostMs * (0.5 + this.#machine.fraction() / 2);
+    const maxMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(attempt, 10));
+    return maxMs * (0.5 + this.#platform.fraction() / 2);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Maps each slot to its nodes, as reported by `CLUSTER SLOTS`: the leader first, then the other replicas. */
 import { CodecError } from '@torc/base/errors';
-import { positionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
+import { ringPositionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { addressOf } from '../connection/redis-url.ts';
 
@@ -51,7 +51,7 @@ export class SlotTable {
 
   /** Returns the addresses of a key's replicas, the leader first. Empty if the table does not cover the key's slot. */
   replicasOf(key: Uint8Array): readonly string[] {
-    return this.replicasAt(slotOf(positionOf(key, 0, key.length)));
+    return this.replicasAt(slotOf(ringPositionOf(key, 0, key.length)));
   }
 
   replicasAt(slot: number): readonly string[] {

@@ -13,11 +13,11 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { bufferOf } from '../api/bytes.ts';
 import type { Call } from '../api/call.ts';
-import type { MessageSink, Topics } from '../api/driver.ts';
+import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
-import type { Link, Machine } from '../connection/machine.ts';
-import type { Setup } from '../connection/setup.ts';
-import { errorOf } from '../driver/answers.ts';
+import type { ClientSocket, Platform } from '../connection/platform.ts';
+import type { ConnectionSetup } from '../connection/setup.ts';
+import { errorOfReply } from '../driver/reply-parsers.ts';
 
 /** A node that sends nothing for one whole interval is considered dead. Published in `docs/reference/limits.md`. */
 const PING_MS = 3000;
@@ -27,8 +27,8 @@ const MAX_BACKOFF_MS = 2000;
 const PING = commandBytes(['PING']);
 
 export interface SubscriberLinkOptions {
-  readonly setup: Setup;
-  readonly topics: Topics;
+  readonly setup: ConnectionSetup;
+  readonly topics: SubscriptionTopics;
   readonly sink: MessageSink;
   /** The call that creates the subscription. */
   readonly call: Call;
@@ -38,21 +38,21 @@ export interface SubscriberLinkOptions {
 export class SubscriberLink {
   /** Resolves when a node has first confirmed the subscription. A failure before that rejects it. */
   readonly ready: Promise<void>;
-  readonly #machine: Machine;
+  readonly #platform: Platform;
   readonly #options: SubscriberLinkOptions;
   #first: { resolve(): void; reject(error: TorcError): void } | undefined;
-  #link: Link | undefined;
+  #link: ClientSocket | undefined;
   #timer: Timer | undefined;
   /** Selects the node. It starts at a random value, so that subscriptions spread over the ring. */
   #turn: number;
   #failures = 0;
   #unconfirmed = 0;
-  #hasHeard = false;
+  #hasReceived = false;
 
-  constructor(machine: Machine, options: SubscriberLinkOptions) {
-    this.#machine = machine;
+  constructor(platform: Platform, options: SubscriberLinkOptions) {
+    this.#platform = platform;
     this.#options = options;
-    this.#turn = Math.floor(machine.fraction() * options.addresses().length);
+    this.#turn = Math.floor(platform.fraction() * options.addresses().length);
     this.ready = new Promise((resolve, reject) => (this.#first = { resolve, reject }));
     this.#dial();
     options.sink.whenEnded(() => {
@@ -66,7 +66,7 @@ export class SubscriberLink {
     const addresses = this.#options.addresses().toSorted();
     const subscribe = commandBytes([topics.arePatterns ? 'PSUBSCRIBE' : 'SUBSCRIBE', ...topics.names]);
     const decoder = new ReplyDecoder();
-    const link = this.#machine.dial(
+    const link = this.#platform.dial(
       addresses[this.#turn % addresses.length] as string,
       {
         opened: () => link.write(Buffer.concat([...setup.requests, subscribe])),
@@ -80,33 +80,33 @@ export class SubscriberLink {
     this.#watch(link);
   }
 
-  #watch(link: Link): void {
-    this.#hasHeard = false;
-    this.#timer = this.#machine.clock.setTimer(PING_MS, () => {
-      if (!this.#hasHeard) return this.#fail(link, new TorcError('unavailable', 'the node did not respond'));
+  #watch(link: ClientSocket): void {
+    this.#hasReceived = false;
+    this.#timer = this.#platform.clock.setTimer(PING_MS, () => {
+      if (!this.#hasReceived) return this.#fail(link, new TorcError('unavailable', 'the node did not respond'));
       link.write(PING);
       this.#watch(link);
     });
   }
 
-  #take(link: Link, decoder: ReplyDecoder, bytes: Uint8Array): void {
+  #take(link: ClientSocket, decoder: ReplyDecoder, bytes: Uint8Array): void {
     try {
       decoder.push(bytes);
       for (let reply = decoder.next(); reply !== undefined && link === this.#link; reply = decoder.next()) {
         this.#onReply(link, reply);
       }
-      if (link === this.#link) this.#hasHeard = true;
+      if (link === this.#link) this.#hasReceived = true;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#fail(link, new TorcError('protocol', `a node sent a malformed reply: ${error.message}`, { cause: error }));
     }
   }
 
-  #onReply(link: Link, reply: Reply): void {
+  #onReply(link: ClientSocket, reply: Reply): void {
     const { call, sink } = this.#options;
     // A later error can only be the reply to PING, from a user who may not run it. It still shows that the node lives.
     if (reply instanceof ErrorReply && this.#unconfirmed > 0)
-      return this.#fail(link, errorOf(reply, call) as TorcError);
+      return this.#fail(link, errorOfReply(reply, call) as TorcError);
     const [kind, ...rest] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
     const word = kind instanceof Uint8Array ? bufferOf(kind).toString() : '';
     if (word === 'subscribe' || word === 'psubscribe') return this.#confirmed();
@@ -125,7 +125,7 @@ export class SubscriberLink {
     this.#first = undefined;
   }
 
-  #fail(link: Link, error: TorcError): void {
+  #fail(link: ClientSocket, error: TorcError): void {
     if (link !== this.#link) return;
     this.#disconnect();
     this.#failures += 1;
@@ -135,8 +135,8 @@ export class SubscriberLink {
       this.#first?.reject(error);
       return this.#options.sink.failed(error);
     }
-    const mostMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(this.#failures - 1, 10));
-    this.#timer = this.#machine.clock.setTimer(mostMs * (0.5 + this.#machine.fraction() / 2), () => this.#dial());
+    const maxMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(this.#failures - 1, 10));
+    this.#timer = this.#platform.clock.setTimer(maxMs * (0.5 + this.#platform.fraction() / 2), () => this.#dial());
   }
 
   #disconnect(): void {

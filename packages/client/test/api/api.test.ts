@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { idText } from '@torc/base/hex';
+import { operationIdText } from '@torc/base/hex';
 import { hintActorOf } from '@torc/base/record/dot';
 import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
@@ -25,8 +25,8 @@ it('bytesOf encodes strings as UTF-8, rejects unpaired surrogates and copies byt
   assert.deepEqual([...bytesOf('key', 'a\u00e9\u{1f600}')], [0x61, 0xc3, 0xa9, 0xf0, 0x9f, 0x98, 0x80]);
   // Not normalized: two spellings are two keys.
   assert.notDeepEqual(bytesOf('key', '\u00e9'), bytesOf('key', 'e\u0301'));
-  for (const lone of ['\ud800', 'a\udc00', '\ud83d x', '\udc00\ud800'])
-    assert.throws(() => bytesOf('key', lone), invalid);
+  for (const unpaired of ['\ud800', 'a\udc00', '\ud83d x', '\udc00\ud800'])
+    assert.throws(() => bytesOf('key', unpaired), invalid);
   assert.throws(() => bytesOf('key', 5 as unknown as string), invalid);
   const own = Uint8Array.from([1, 2]);
   const copy = bytesOf('value', own);
@@ -54,22 +54,22 @@ it('the resolver latest picks the first value, and unionOfSets merges values in 
 it('checkLevel rejects invalid levels, and an operation id is shown as text or hex', () => {
   for (const level of ['one', 'each_quorum', 1, 16] as const) assert.equal(checkLevel(level), level);
   for (const level of [0, 17, 1.5, 'session', 'ONE']) assert.throws(() => checkLevel(level as 'one'), invalid);
-  assert.equal(idText(Buffer.from('order-7')), 'order-7');
-  assert.equal(idText(Uint8Array.from([0, 255])), '0x00ff');
-  assert.equal(idText(Buffer.from('0xab')), '0x30786162', 'a server would read 0xab as one byte');
+  assert.equal(operationIdText(Buffer.from('order-7')), 'order-7');
+  assert.equal(operationIdText(Uint8Array.from([0, 255])), '0x00ff');
+  assert.equal(operationIdText(Buffer.from('0xab')), '0x30786162', 'a server would read 0xab as one byte');
 });
 
 it('a batch runs different keys concurrently, and operations on one key in order', async () => {
   const log: string[] = [];
   let underWay = 0;
-  let most = 0;
+  let maxRunning = 0;
   const results = await runInKeyOrder(
     ['a1', 'b1', 'a2', 'c1', 'a3', 'd1'],
     ([key = '']) => key,
     3,
     async (operation, at) => {
       underWay += 1;
-      most = Math.max(most, underWay);
+      maxRunning = Math.max(maxRunning, underWay);
       for (let turn = 0; turn < 6 - at; turn += 1) await Promise.resolve();
       log.push(operation);
       underWay -= 1;
@@ -81,7 +81,7 @@ it('a batch runs different keys concurrently, and operations on one key in order
     log.filter((entry) => entry.startsWith('a')),
     ['a1', 'a2', 'a3'],
   );
-  assert.equal(most, 3);
+  assert.equal(maxRunning, 3);
 });
 
 it('each retry takes a token from the retry budget, and successes refill it up to its limit', () => {

@@ -3,20 +3,20 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { connectWith } from '../../src/connect.ts';
 import { parseRedisUrl } from '../../src/connection/redis-url.ts';
-import { FakeMachine, slotsReply } from '../support/fake-machine.ts';
+import { FakePlatform, slotsReply } from '../support/fake-platform.ts';
 
 const NOPERM = '-NOPERM this user has no permissions\r\n';
 
 /**
  * A fake two-node ring. It looks up each reply in `replies` by command name, and falls back to a default, usually OK.
  */
-function ring(replies: Readonly<Record<string, string>>): FakeMachine {
+function ring(replies: Readonly<Record<string, string>>): FakePlatform {
   const usual: Readonly<Record<string, string>> = {
     CLUSTER: slotsReply([[0, 16383, ['a:1', 'b:1']]]),
     'TORC.LEVEL': '-ERR syntax error\r\n',
     DEL: ':1\r\n',
   };
-  return new FakeMachine(([name = '']) => replies[name] ?? usual[name] ?? '+OK\r\n');
+  return new FakePlatform(([name = '']) => replies[name] ?? usual[name] ?? '+OK\r\n');
 }
 
 it('a Redis URL is parsed into its parts, and an invalid one is rejected without showing the password', () => {
@@ -37,11 +37,11 @@ it('a Redis URL is parsed into its parts, and an invalid one is rejected without
 });
 
 it('every connection sends AUTH and SELECT before any other command', async () => {
-  const machine = ring({});
-  const store = await machine.drive(connectWith(machine, { url: 'redis://app:p@seed:1/2' }));
-  await machine.drive(store.delete('k'));
+  const platform = ring({});
+  const store = await platform.drive(connectWith(platform, { url: 'redis://app:p@seed:1/2' }));
+  await platform.drive(store.delete('k'));
   for (const address of ['seed:1', 'a:1']) {
-    const seen = machine.seen.filter((line) => line.startsWith(address));
+    const seen = platform.seen.filter((line) => line.startsWith(address));
     assert.deepEqual(seen.slice(0, 2), [`${address} AUTH app p`, `${address} SELECT 2`]);
   }
 });
@@ -57,17 +57,17 @@ it('connecting with a missing or wrong password fails with `denied`', async () =
 });
 
 it('without permission for CLUSTER SLOTS, the client tries it once and then uses the seed node', async () => {
-  const machine = ring({ CLUSTER: NOPERM });
-  const store = await machine.drive(connectWith(machine, { nodes: ['seed:1'], password: 'p' }));
-  machine.nowMs += 60_000;
-  await machine.drive(store.delete('k'));
-  assert.equal(machine.seen.filter((line) => line.includes('CLUSTER')).length, 1);
-  assert.equal(machine.seen.at(-1), 'seed:1 DEL k');
+  const platform = ring({ CLUSTER: NOPERM });
+  const store = await platform.drive(connectWith(platform, { nodes: ['seed:1'], password: 'p' }));
+  platform.nowMs += 60_000;
+  await platform.drive(store.delete('k'));
+  assert.equal(platform.seen.filter((line) => line.includes('CLUSTER')).length, 1);
+  assert.equal(platform.seen.at(-1), 'seed:1 DEL k');
 });
 
 it('without permission for TORC.LEVEL, a delete at a non-default level is denied and not sent', async () => {
-  const machine = ring({ 'TORC.LEVEL': NOPERM });
-  const store = await machine.drive(connectWith(machine, { nodes: ['a:1'], password: 'p' }));
-  await assert.rejects(machine.drive(store.delete('k', { level: 'all' })), { code: 'denied' });
-  assert.ok(!machine.seen.some((line) => line.includes('DEL')));
+  const platform = ring({ 'TORC.LEVEL': NOPERM });
+  const store = await platform.drive(connectWith(platform, { nodes: ['a:1'], password: 'p' }));
+  await assert.rejects(platform.drive(store.delete('k', { level: 'all' })), { code: 'denied' });
+  assert.ok(!platform.seen.some((line) => line.includes('DEL')));
 });

@@ -3,68 +3,68 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline, PipelineFull } from '../../src/connection/pipeline.ts';
-import { FakeMachine, type Script } from '../support/fake-machine.ts';
+import { FakePlatform, type ReplyScript } from '../support/fake-platform.ts';
 
-function asker(isOver = false): { isOver: boolean; hasLeft: boolean; leaves(): void } {
+function requester(isOver = false): { isOver: boolean; isSent: boolean; onSend(): void } {
   return {
     isOver,
-    hasLeft: false,
-    leaves() {
-      this.hasLeft = true;
+    isSent: false,
+    onSend() {
+      this.isSent = true;
     },
   };
 }
 
-function open(script: Script, limits = DEFAULT_PIPELINE_LIMITS): { machine: FakeMachine; pipeline: Pipeline } {
-  const machine = new FakeMachine(script);
-  return { machine, pipeline: new Pipeline(machine, 'a:1', limits, () => {}) };
+function open(script: ReplyScript, limits = DEFAULT_PIPELINE_LIMITS): { platform: FakePlatform; pipeline: Pipeline } {
+  const platform = new FakePlatform(script);
+  return { platform, pipeline: new Pipeline(platform, 'a:1', limits, () => {}) };
 }
 
 it('replies are matched to pipelined requests in order', async () => {
-  const { machine, pipeline } = open(([, n]) => `:${n}\r\n`);
-  const asked = [1, 2, 3].map((n) => pipeline.ask(commandBytes(['N', String(n)]), asker()));
-  assert.deepEqual(await machine.drive(Promise.all(asked)), [1, 2, 3]);
+  const { platform, pipeline } = open(([, n]) => `:${n}\r\n`);
+  const asked = [1, 2, 3].map((n) => pipeline.ask(commandBytes(['N', String(n)]), requester()));
+  assert.deepEqual(await platform.drive(Promise.all(asked)), [1, 2, 3]);
 });
 
 it('a request over the count or byte limit is rejected at once, until replies free capacity', async () => {
-  const { machine, pipeline } = open(([, n]) => `:${n}\r\n`, { requests: 2, bytes: 60 });
-  const one = pipeline.ask(commandBytes(['N', '1']), asker());
-  const large = pipeline.ask(commandBytes(['N', 'x'.repeat(60)]), asker());
-  const two = pipeline.ask(commandBytes(['N', '2']), asker());
-  const third = pipeline.ask(commandBytes(['N', '3']), asker());
+  const { platform, pipeline } = open(([, n]) => `:${n}\r\n`, { requests: 2, bytes: 60 });
+  const one = pipeline.ask(commandBytes(['N', '1']), requester());
+  const large = pipeline.ask(commandBytes(['N', 'x'.repeat(60)]), requester());
+  const two = pipeline.ask(commandBytes(['N', '2']), requester());
+  const third = pipeline.ask(commandBytes(['N', '3']), requester());
   await Promise.all([assert.rejects(large, PipelineFull), assert.rejects(third, PipelineFull)]);
-  assert.deepEqual(await machine.drive(Promise.all([one, two])), [1, 2]);
-  assert.equal(await machine.drive(pipeline.ask(commandBytes(['N', '4']), asker())), 4);
+  assert.deepEqual(await platform.drive(Promise.all([one, two])), [1, 2]);
+  assert.equal(await platform.drive(pipeline.ask(commandBytes(['N', '4']), requester())), 4);
 });
 
 it('a request that is cancelled before it is sent is never sent', async () => {
-  const { machine, pipeline } = open(([, n]) => `:${n}\r\n`);
-  const gone = asker(true);
+  const { platform, pipeline } = open(([, n]) => `:${n}\r\n`);
+  const gone = requester(true);
   const given = pipeline.ask(commandBytes(['N', '1']), gone);
-  const kept = pipeline.ask(commandBytes(['N', '2']), asker());
-  await assert.rejects(machine.drive(given), (error) => error instanceof ConnectionLost && !error.hadLeft);
-  assert.equal(await machine.drive(kept), 2);
-  assert.equal(gone.hasLeft, false);
-  assert.deepEqual(machine.seen, ['a:1 N 2']);
+  const kept = pipeline.ask(commandBytes(['N', '2']), requester());
+  await assert.rejects(platform.drive(given), (error) => error instanceof ConnectionLost && !error.wasSent);
+  assert.equal(await platform.drive(kept), 2);
+  assert.equal(gone.isSent, false);
+  assert.deepEqual(platform.seen, ['a:1 N 2']);
 });
 
 it("when the connection closes, each request's error says whether it had been sent", async () => {
-  const { machine, pipeline } = open(() => 'SILENCE');
-  const sent = asker();
+  const { platform, pipeline } = open(() => 'SILENCE');
+  const sent = requester();
   const first = pipeline.ask(commandBytes(['N', '1']), sent);
   for (let turn = 0; turn < 10; turn += 1) await Promise.resolve();
-  assert.equal(sent.hasLeft, true);
+  assert.equal(sent.isSent, true);
   pipeline.close();
-  const second = pipeline.ask(commandBytes(['N', '2']), asker());
-  await assert.rejects(machine.drive(first), (error) => error instanceof ConnectionLost && error.hadLeft);
-  await assert.rejects(machine.drive(second), (error) => error instanceof ConnectionLost && !error.hadLeft);
-  await assert.rejects(pipeline.ask(commandBytes(['N', '3']), asker()), ConnectionLost);
+  const second = pipeline.ask(commandBytes(['N', '2']), requester());
+  await assert.rejects(platform.drive(first), (error) => error instanceof ConnectionLost && error.wasSent);
+  await assert.rejects(platform.drive(second), (error) => error instanceof ConnectionLost && !error.wasSent);
+  await assert.rejects(pipeline.ask(commandBytes(['N', '3']), requester()), ConnectionLost);
 });
 
 it('an unsolicited or malformed reply closes the connection', async () => {
   for (const reply of [':1\r\n:2\r\n', '?\r\n']) {
-    const { machine, pipeline } = open(() => reply);
-    await machine.drive(pipeline.ask(commandBytes(['N']), asker()).catch(() => undefined));
+    const { platform, pipeline } = open(() => reply);
+    await platform.drive(pipeline.ask(commandBytes(['N']), requester()).catch(() => undefined));
     assert.equal(pipeline.hasEnded, true, reply);
   }
 });

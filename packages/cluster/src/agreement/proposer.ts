@@ -14,12 +14,20 @@
  */
 import { termAfter } from '../replication/term.ts';
 import { setVoters, skipEpochs } from '../topology/edits.ts';
-import { recorded } from '../topology/history.ts';
+import { withHistoryEntry } from '../topology/history.ts';
 import { memberOf, type Topology } from '../topology/topology.ts';
 import type { AgreementHost } from './host.ts';
 import type { AgreementReply, AgreementRequest, VoteReply } from './messages.ts';
-import { allOf, highestPromise, isMajorityLost, majorityOf, openProposal, type Quorum, type Votes } from './quorums.ts';
-import { planVoters, type VotersPlan } from './voters-plan.ts';
+import {
+  unanimousQuorum,
+  highestPromise,
+  isMajorityLost,
+  majorityQuorum,
+  latestAcceptedProposal,
+  type Quorum,
+  type Votes,
+} from './quorums.ts';
+import { planVoterRecovery, type VoterRecoveryPlan } from './voter-recovery.ts';
 import type { Voter } from './voter.ts';
 
 /** Timeout for one round of votes. */
@@ -34,7 +42,7 @@ const BACKOFF_MS = 50;
  * The number of topology epochs to skip when recovering from the loss of most voters. The lost voters may have
  * committed epochs that no survivor has seen; the assumption is that there are fewer than this many.
  */
-export const LEAP = 1000;
+export const RECOVERY_EPOCH_SKIP = 1000;
 
 /**
  * Returns the next topology, or `undefined` for no change. It may run several times, so it must have no side effects.
@@ -57,7 +65,7 @@ interface Election {
    * recorded in the topology history. In such a decision, the new topology's epoch is increased enough to skip any
    * epochs that the missing voters may have used.
    */
-  readonly leapsFor?: string;
+  readonly skipReason?: string;
 }
 
 export class Proposer {
@@ -66,9 +74,9 @@ export class Proposer {
   readonly #countsLostDisks: boolean;
   readonly #ignoresProposals: boolean;
   readonly #commitsEarly: boolean;
-  readonly #leap: number;
+  readonly #epochSkip: number;
   /** Serializes proposals. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(host: AgreementHost, voter: Voter) {
     this.#host = host;
@@ -76,7 +84,7 @@ export class Proposer {
     this.#countsLostDisks = host.probe.planted('topology-lost-disk-votes');
     this.#ignoresProposals = host.probe.planted('topology-open-proposal-ignored');
     this.#commitsEarly = host.probe.planted('topology-used-before-majority');
-    this.#leap = host.probe.planted('topology-lost-epochs-reused') ? 0 : LEAP;
+    this.#epochSkip = host.probe.planted('topology-lost-epochs-reused') ? 0 : RECOVERY_EPOCH_SKIP;
   }
 
   /**
@@ -84,18 +92,18 @@ export class Proposer {
    * this node; after `false` it may still be committed later. Rejects if `change` throws.
    */
   propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
-    return this.#attempts(deadlineMs, () => this.#attempt(change));
+    return this.#withRetries(deadlineMs, () => this.#attempt(change));
   }
 
   /**
    * Polls all members and returns the plan for replacing lost voters that `recover` would carry out. Returns
    * `undefined` if the topology changed during every attempt.
    */
-  async plan(): Promise<VotersPlan | undefined> {
+  async plan(): Promise<VoterRecoveryPlan | undefined> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       const base = this.#host.topology();
-      const asked = await this.#round({ type: 'ask', base }, allOf(actorsOf(base)));
-      if (asked !== undefined) return planVoters(base, asked);
+      const asked = await this.#collectVotes({ type: 'ask', base }, unanimousQuorum(actorsOf(base)));
+      if (asked !== undefined) return planVoterRecovery(base, asked);
     }
     return undefined;
   }
@@ -106,20 +114,25 @@ export class Proposer {
    * members know of is lost.
    */
   recover(gone: readonly number[], deadlineMs: number): Promise<boolean> {
-    return this.#attempts(deadlineMs, async () => {
+    return this.#withRetries(deadlineMs, async () => {
       const base = this.#host.topology();
-      const asked = await this.#round({ type: 'ask', base }, allOf(actorsOf(base)));
+      const asked = await this.#collectVotes({ type: 'ask', base }, unanimousQuorum(actorsOf(base)));
       if (asked === undefined) return 'again';
-      const plan = planVoters(base, asked);
+      const plan = planVoterRecovery(base, asked);
       if (plan.verdict !== 'possible' || plan.silent.join() !== gone.join()) return 'failed';
-      const election = { base, asked, quorum: allOf([...asked.keys()]), leapsFor: 'an operator replaced lost voters' };
-      return this.#lead(election, (now) => setVoters(now, plan.voters));
+      const election = {
+        base,
+        asked,
+        quorum: unanimousQuorum([...asked.keys()]),
+        skipReason: 'an operator replaced lost voters',
+      };
+      return this.#prepareAndAccept(election, (now) => setVoters(now, plan.voters));
     });
   }
 
-  #attempts(deadlineMs: number, attempt: () => Promise<Outcome>): Promise<boolean> {
+  #withRetries(deadlineMs: number, attempt: () => Promise<Outcome>): Promise<boolean> {
     const { clock, random } = this.#host;
-    const turn = this.#turn.then(async () => {
+    const turn = this.#queue.then(async () => {
       for (let count = 1; count <= MAX_ATTEMPTS && clock.monotonicMs() < deadlineMs; count += 1) {
         const outcome = await attempt();
         if (outcome === 'agreed' || outcome === 'failed') return outcome === 'agreed';
@@ -128,39 +141,39 @@ export class Proposer {
       }
       return false;
     });
-    this.#turn = Promise.allSettled([turn]);
+    this.#queue = Promise.allSettled([turn]);
     return turn;
   }
 
   async #attempt(change: TopologyChange): Promise<Outcome> {
     const base = this.#host.topology();
-    const majority = this.#countsLostDisks ? majorityOf(base, () => true) : majorityOf(base);
-    const voters = await this.#round({ type: 'ask', base }, majority);
+    const majority = this.#countsLostDisks ? majorityQuorum(base, () => true) : majorityQuorum(base);
+    const voters = await this.#collectVotes({ type: 'ask', base }, majority);
     if (voters === undefined) return 'again';
-    if (majority.isMet(voters)) return this.#lead({ base, quorum: majority, asked: voters }, change);
+    if (majority.isMet(voters)) return this.#prepareAndAccept({ base, quorum: majority, asked: voters }, change);
     if (!isMajorityLost(base, voters)) return 'failed';
-    const quorum = allOf(actorsOf(base));
-    const asked = await this.#round({ type: 'ask', base }, quorum);
+    const quorum = unanimousQuorum(actorsOf(base));
+    const asked = await this.#collectVotes({ type: 'ask', base }, quorum);
     if (asked === undefined) return 'again';
     if (!quorum.isMet(asked)) return 'failed';
-    return this.#lead({ base, quorum, asked, leapsFor: 'most voters lost their disks' }, change);
+    return this.#prepareAndAccept({ base, quorum, asked, skipReason: 'most voters lost their disks' }, change);
   }
 
-  async #lead({ base, quorum, asked, leapsFor }: Election, change: TopologyChange): Promise<Outcome> {
+  async #prepareAndAccept({ base, quorum, asked, skipReason }: Election, change: TopologyChange): Promise<Outcome> {
     const { actor, probe } = this.#host;
-    if (openProposal(asked) === undefined && change(base) === undefined) return 'agreed';
+    if (latestAcceptedProposal(asked) === undefined && change(base) === undefined) return 'agreed';
     const after = termAfter(highestPromise(asked), base.epoch, actor);
-    const term = leapsFor === undefined ? after : { ...after, count: after.count + this.#leap };
-    const votes = await this.#round({ type: 'claim', base, term }, quorum);
+    const term = skipReason === undefined ? after : { ...after, count: after.count + this.#epochSkip };
+    const votes = await this.#collectVotes({ type: 'claim', base, term }, quorum);
     if (votes === undefined) return 'again';
     if (!quorum.isMet(votes)) return [...votes.values()].every(({ isGranted }) => isGranted) ? 'failed' : 'outbid';
-    const open = this.#ignoresProposals ? undefined : openProposal(votes)?.document;
-    const finishes = open !== undefined && leapsFor === undefined;
-    const document = finishes ? open : this.#next(open ?? base, change, leapsFor);
+    const open = this.#ignoresProposals ? undefined : latestAcceptedProposal(votes)?.document;
+    const finishes = open !== undefined && skipReason === undefined;
+    const document = finishes ? open : this.#nextTopology(open ?? base, change, skipReason);
     if (document === undefined) return 'agreed';
     if (finishes) probe.reached('topology: open proposal');
-    if (leapsFor !== undefined) probe.reached('topology: leap');
-    const accepted = await this.#round({ type: 'propose', base, term, document }, quorum);
+    if (skipReason !== undefined) probe.reached('topology: leap');
+    const accepted = await this.#collectVotes({ type: 'propose', base, term, document }, quorum);
     const isAccepted = accepted !== undefined && (quorum.isMet(accepted) || this.#commitsEarly);
     const isCommitted = isAccepted && (await this.#voter.commit({ term, document }));
     if (finishes) return isCommitted ? 'again' : 'outbid';
@@ -169,20 +182,20 @@ export class Proposer {
     return isCommitted ? 'agreed' : 'failed';
   }
 
-  #next(last: Topology, change: TopologyChange, leapsFor: string | undefined): Topology | undefined {
+  #nextTopology(last: Topology, change: TopologyChange, skipReason: string | undefined): Topology | undefined {
     const { actor, clock } = this.#host;
-    const from = leapsFor === undefined ? last : skipEpochs(last, this.#leap);
+    const from = skipReason === undefined ? last : skipEpochs(last, this.#epochSkip);
     const next = change(from) ?? from;
     if (next === last) return undefined;
     const by = memberOf(last, actor)?.id ?? String(actor);
-    return recorded(last, next, { by, wallMs: clock.wallMs(), reason: leapsFor });
+    return withHistoryEntry(last, next, { by, wallMs: clock.wallMs(), reason: skipReason });
   }
 
   /**
    * Collects votes until the quorum is met or all requests have ended. Returns `undefined` if a voter has a newer
    * topology than the one that the request builds on.
    */
-  async #round(request: AgreementRequest, quorum: Quorum): Promise<Votes | undefined> {
+  async #collectVotes(request: AgreementRequest, quorum: Quorum): Promise<Votes | undefined> {
     const deadlineMs = this.#host.clock.monotonicMs() + ROUND_MS;
     const votes = new Map<number, VoteReply>();
     const waiting = new Map(

@@ -16,7 +16,7 @@ export interface Quorum {
  * Returns a quorum that requires a majority of all voters. Only votes for which `counts` returns true are counted: by
  * default, those of voters whose disks were not lost or restored from an old copy.
  */
-export function majorityOf(
+export function majorityQuorum(
   { voters }: Topology,
   counts: (vote: VoteReply) => boolean = ({ isTrusted }) => isTrusted,
 ): Quorum {
@@ -30,7 +30,7 @@ export function majorityOf(
  * Returns a quorum that is met only if every listed member grants its vote. Votes of members that have lost their disks
  * count too.
  */
-export function allOf(actors: readonly number[]): Quorum {
+export function unanimousQuorum(actors: readonly number[]): Quorum {
   return { actors, isMet: (votes) => actors.every((actor) => votes.get(actor)?.isGranted === true) };
 }
 
@@ -47,7 +47,7 @@ export function highestPromise(votes: Votes): Term {
 }
 
 /** Returns the accepted proposal with the highest term, which is the only one that may have been committed. */
-export function openProposal(votes: Votes): Proposal | undefined {
+export function latestAcceptedProposal(votes: Votes): Proposal | undefined {
   const proposals = [...votes.values()].flatMap(({ accepted }) => accepted ?? []);
   return proposals.sort((a, b) => compareTerms(a.term, b.term)).at(-1);
 }

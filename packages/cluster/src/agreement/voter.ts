@@ -25,7 +25,7 @@ export class Voter {
    * A promise chain that makes requests run one at a time. Otherwise a request could start while another is still
    * waiting for its disk write.
    */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   /** `saved` is the vote that was read from disk. */
   constructor(host: AgreementHost, saved: Vote) {
@@ -41,7 +41,7 @@ export class Voter {
    * also sends no reply until this node has established whether its own disk was lost or restored from an old copy.
    */
   serve(from: number, request: AgreementRequest): Promise<AgreementReply | undefined> {
-    return this.#inTurn(() => this.#serve(from, request));
+    return this.#runExclusively(() => this.#serve(from, request));
   }
 
   /**
@@ -52,17 +52,17 @@ export class Voter {
    * of them may apply a topology from a lower term that the new proposer has not seen.
    */
   commit({ term, document }: Proposal): Promise<boolean> {
-    return this.#inTurn(async () => !this.#isOutbid(term) && this.#host.adopt(document));
+    return this.#runExclusively(async () => !this.#isSuperseded(term) && this.#host.adopt(document));
   }
 
-  #isOutbid(term: Term): boolean {
+  #isSuperseded(term: Term): boolean {
     const { promised } = this.#vote;
     return promised.placement === term.placement && compareTerms(promised, term) > 0;
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#turn.then(work);
-    this.#turn = turn;
+  #runExclusively<T>(work: () => Promise<T>): Promise<T> {
+    const turn = this.#queue.then(work);
+    this.#queue = turn;
     return turn;
   }
 
@@ -75,7 +75,7 @@ export class Voter {
     const trust = host.trustWith(from);
     if (trust === undefined) return undefined;
     const before = this.#voteOn(request.base);
-    const vote = this.#granted(before, request);
+    const vote = this.#voteAfter(before, request);
     if (vote !== undefined && vote !== before) {
       if (!this.#forgetsPromises && !(await host.saveVote(vote))) return undefined;
       this.#vote = vote;
@@ -92,7 +92,7 @@ export class Voter {
   }
 
   /** Returns the vote after applying the request, or `undefined` if the request is rejected. */
-  #granted(vote: Vote, request: AgreementRequest): Vote | undefined {
+  #voteAfter(vote: Vote, request: AgreementRequest): Vote | undefined {
     if (request.type === 'ask') return vote;
     const { term } = request;
     const order = compareTerms(term, vote.promised);

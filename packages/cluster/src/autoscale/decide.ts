@@ -33,7 +33,7 @@ export interface UnshardedLoad {
   readonly obstacle: keyof typeof OBSTACLES | null;
 }
 
-const COPIES = 3;
+const DEFAULT_REPLICA_COUNT = 3;
 
 const OBSTACLES = {
   pinned: 'an operator has chosen its layout',
@@ -41,7 +41,7 @@ const OBSTACLES = {
   unknown: 'its uses are not fully recorded',
 } as const;
 
-export interface Memory {
+export interface AutoscalerState {
   readonly lookedMs: number;
   readonly nodes: number | undefined;
   /** The last time at which the autoscaler saw a membership change in progress or a different number of members. */
@@ -50,7 +50,7 @@ export interface Memory {
   readonly lowSinceMs: number | undefined;
 }
 
-export type Reason =
+export type DecisionReason =
   | 'changing'
   | 'no-majority'
   | 'below-min'
@@ -68,11 +68,11 @@ export type Reason =
   | 'high'
   | 'low';
 
-export interface Decision {
+export interface ScalingDecision {
   readonly action: 'add' | 'remove' | 'shard' | 'hold';
   /** The database to shard. */
   readonly db?: number;
-  readonly reason: Reason;
+  readonly reason: DecisionReason;
   /** A human-readable explanation. */
   readonly text: string;
 }
@@ -90,17 +90,17 @@ const HEADROOM = 0.85;
 const GAP = { intervals: 3, ms: 5000 };
 
 /** The autoscaler's initial state. It starts in cooldown, because a membership change may have just ended. */
-export function firstMemory(nowMs: number): Memory {
+export function initialAutoscalerState(nowMs: number): AutoscalerState {
   return { lookedMs: nowMs, nodes: undefined, changedMs: nowMs, highSinceMs: {}, lowSinceMs: undefined };
 }
 
 export function decide(
   policy: Policy,
-  before: Memory,
+  before: AutoscalerState,
   seen: Observation,
   nowMs: number,
-): { readonly decision: Decision; readonly memory: Memory } {
-  const memory = remembered(policy, before, seen, nowMs);
+): { readonly decision: ScalingDecision; readonly memory: AutoscalerState } {
+  const memory = nextState(policy, before, seen, nowMs);
   return { decision: decisionOf(policy, memory, seen), memory };
 }
 
@@ -116,10 +116,15 @@ function valueText(signal: Signal, value: number): string {
   return signal === 'p99Ms' ? `${value.toFixed(1)} ms` : `${Math.round(100 * value)} %`;
 }
 
-function remembered({ everyMs, grow, shrink }: Policy, before: Memory, seen: Observation, nowMs: number): Memory {
+function nextState(
+  { everyMs, grow, shrink }: Policy,
+  before: AutoscalerState,
+  seen: Observation,
+  nowMs: number,
+): AutoscalerState {
   const hasChanged = seen.isChanging || seen.nodes !== (before.nodes ?? seen.nodes);
   const hasGap = nowMs - before.lookedMs > GAP.intervals * everyMs + GAP.ms;
-  const kept = hasChanged || hasGap ? firstMemory(nowMs) : before;
+  const kept = hasChanged || hasGap ? initialAutoscalerState(nowMs) : before;
   const counts = !seen.isChanging && hasMajority(seen);
   const high = SIGNALS.filter((signal) => counts && seen[signal] > (grow.thresholds[signal] ?? Infinity));
   const watched = SIGNALS.filter((signal) => shrink.thresholds[signal] !== undefined);
@@ -133,7 +138,7 @@ function remembered({ everyMs, grow, shrink }: Policy, before: Memory, seen: Obs
   };
 }
 
-function decisionOf(policy: Policy, memory: Memory, seen: Observation): Decision {
+function decisionOf(policy: Policy, memory: AutoscalerState, seen: Observation): ScalingDecision {
   const { maxNodes, minNodes } = policy;
   const { nodes, silent } = seen;
   if (seen.isChanging) return hold('changing', 'a membership change is in progress');
@@ -146,7 +151,7 @@ function decisionOf(policy: Policy, memory: Memory, seen: Observation): Decision
   return hold('steady', 'the load is between the thresholds');
 }
 
-function growth(policy: Policy, memory: Memory, seen: Observation): Decision {
+function growth(policy: Policy, memory: AutoscalerState, seen: Observation): ScalingDecision {
   const { grow, hotPartition, maxNodes } = policy;
   const high = SIGNALS.filter((signal) => memory.highSinceMs[signal] !== undefined);
   const due = high.filter((signal) => memory.lookedMs - (memory.highSinceMs[signal] ?? Infinity) >= grow.forMs);
@@ -155,7 +160,7 @@ function growth(policy: Policy, memory: Memory, seen: Observation): Decision {
     .join(', ');
   const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
   // Sharding frees no space while every node stores all data.
-  const helps = (at: number): boolean => due[at] !== 'disk' || maxNodes > COPIES;
+  const helps = (at: number): boolean => due[at] !== 'disk' || maxNodes > DEFAULT_REPLICA_COUNT;
   const shardable = limits.find((limit, at) => limit?.obstacle === null && helps(at));
   if (shardable !== undefined) {
     const { db } = shardable;
@@ -183,7 +188,12 @@ function limitingDatabase(policy: Policy, { unsharded = [] }: Observation, signa
   );
 }
 
-function shrinking({ grow, minNodes, shrink }: Policy, memory: Memory, seen: Observation, lowMs: number): Decision {
+function shrinking(
+  { grow, minNodes, shrink }: Policy,
+  memory: AutoscalerState,
+  seen: Observation,
+  lowMs: number,
+): ScalingDecision {
   const text = 'the load is below all thresholds';
   if (seen.nodes <= minNodes) return hold('at-min', `${text}, and min-nodes is ${minNodes}`);
   if (lowMs < shrink.forMs) return hold('falling', `${text}, but for less than ${timeText(shrink.forMs)}`);
@@ -194,7 +204,7 @@ function shrinking({ grow, minNodes, shrink }: Policy, memory: Memory, seen: Obs
   return degraded(seen) ?? paused(memory, shrink.pauseMs, text) ?? { action: 'remove', reason: 'low', text };
 }
 
-function degraded({ isReplicated, silent }: Observation): Decision | undefined {
+function degraded({ isReplicated, silent }: Observation): ScalingDecision | undefined {
   if (silent === 0 && isReplicated) return undefined;
   return hold(
     'degraded',
@@ -202,7 +212,7 @@ function degraded({ isReplicated, silent }: Observation): Decision | undefined {
   );
 }
 
-function paused({ changedMs, lookedMs }: Memory, pauseMs: number, text: string): Decision | undefined {
+function paused({ changedMs, lookedMs }: AutoscalerState, pauseMs: number, text: string): ScalingDecision | undefined {
   const leftMs = changedMs + pauseMs - lookedMs;
   return leftMs > 0 ? hold('paused', `${text}, but scaling is paused for another ${timeText(leftMs)}`) : undefined;
 }
@@ -211,7 +221,7 @@ function hasMajority({ nodes, silent }: Observation): boolean {
   return 2 * silent < nodes;
 }
 
-function hold(reason: Reason, text: string): Decision {
+function hold(reason: DecisionReason, text: string): ScalingDecision {
   return { action: 'hold', reason, text };
 }
 

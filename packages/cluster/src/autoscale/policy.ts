@@ -11,7 +11,7 @@
 export const SIGNALS = ['disk', 'eventLoop', 'p99Ms', 'commands'] as const;
 export type Signal = (typeof SIGNALS)[number];
 
-export interface Direction {
+export interface ScalingRule {
   /** The threshold for each load signal. A signal without one does not affect scaling in this direction. */
   readonly thresholds: Readonly<Partial<Record<Signal, number>>>;
   /**
@@ -29,9 +29,9 @@ export interface Policy {
   /** Interval between decisions. */
   readonly everyMs: number;
   /** A node is added when any signal is above its threshold. */
-  readonly grow: Direction;
+  readonly grow: ScalingRule;
   /** A node is removed when all signals are below their thresholds. */
-  readonly shrink: Direction;
+  readonly shrink: ScalingRule;
   /**
    * If one partition has at least this share of all accesses, no node is added except for disk space. A partition has a
    * single leader, so more nodes would not help.

@@ -10,7 +10,7 @@
  *    is.
  */
 
-export interface HeatedPartition {
+export interface PartitionLoad {
   readonly partition: number;
   /** Accesses per second at the partition's leader. */
   readonly heat: number;
@@ -19,16 +19,16 @@ export interface HeatedPartition {
 }
 
 /** Maps a partition to the node that should lead it. */
-export type Steering = ReadonlyMap<number, number>;
+export type LeaderOverrides = ReadonlyMap<number, number>;
 
-export const NO_STEERING: Steering = new Map();
+export const NO_LEADER_OVERRIDES: LeaderOverrides = new Map();
 
-export const SPREAD = {
+export const BALANCING_THRESHOLDS = {
   /**
    * Minimum accesses per second on the busiest node for leaders to move. Below half of this rate, all partitions go
    * back to their preferred leaders.
    */
-  leastHeat: 1000,
+  minHeat: 1000,
   /**
    * Thresholds on the ratio of the busiest node's load to the mean. Balancing starts above `begin`, and continues until
    * the ratio has fallen to `end`.
@@ -47,45 +47,50 @@ export const SPREAD = {
  */
 export function spreadLeaders(
   nodes: readonly number[],
-  partitions: readonly HeatedPartition[],
-  before: Steering,
-): Steering {
-  const unsteered = [...loadsOf(nodes, partitions, NO_STEERING).values()];
+  partitions: readonly PartitionLoad[],
+  before: LeaderOverrides,
+): LeaderOverrides {
+  const unsteered = [...nodeLoadsOf(nodes, partitions, NO_LEADER_OVERRIDES).values()];
   const mean = unsteered.reduce((sum, load) => sum + load, 0) / nodes.length;
-  if (Math.max(0, ...unsteered) < Math.max(SPREAD.leastHeat / 2, SPREAD.end * mean || 0)) return NO_STEERING;
-  const steering = new Map<number, number>();
+  if (Math.max(0, ...unsteered) < Math.max(BALANCING_THRESHOLDS.minHeat / 2, BALANCING_THRESHOLDS.end * mean || 0))
+    return NO_LEADER_OVERRIDES;
+  const overrides = new Map<number, number>();
   for (const { partition, heat, candidates } of partitions) {
     const node = before.get(partition);
-    const stillHelps = node !== undefined && candidates.indexOf(node) > 0 && heat >= (SPREAD.gain * mean) / 2;
-    if (stillHelps) steering.set(partition, node);
+    const stillHelps =
+      node !== undefined && candidates.indexOf(node) > 0 && heat >= (BALANCING_THRESHOLDS.gain * mean) / 2;
+    if (stillHelps) overrides.set(partition, node);
   }
-  for (let moves = 0; moves < SPREAD.movesAtOnce; moves += 1) {
-    const loads = loadsOf(nodes, partitions, steering);
-    const enough = moves === 0 ? Math.max(SPREAD.leastHeat, SPREAD.begin * mean) : SPREAD.end * mean;
-    const move = Math.max(...loads.values()) > enough ? bestMove(partitions, steering, loads) : undefined;
-    if (move === undefined || move.gain < SPREAD.gain * mean) break;
-    if (move.to === move.of.candidates[0]) steering.delete(move.of.partition);
-    else steering.set(move.of.partition, move.to);
+  for (let moves = 0; moves < BALANCING_THRESHOLDS.movesAtOnce; moves += 1) {
+    const loads = nodeLoadsOf(nodes, partitions, overrides);
+    const enough =
+      moves === 0
+        ? Math.max(BALANCING_THRESHOLDS.minHeat, BALANCING_THRESHOLDS.begin * mean)
+        : BALANCING_THRESHOLDS.end * mean;
+    const move = Math.max(...loads.values()) > enough ? bestMove(partitions, overrides, loads) : undefined;
+    if (move === undefined || move.gain < BALANCING_THRESHOLDS.gain * mean) break;
+    if (move.to === move.of.candidates[0]) overrides.delete(move.of.partition);
+    else overrides.set(move.of.partition, move.to);
   }
-  return steering;
+  return overrides;
 }
 
 /** Returns each node's load: the total accesses per second of the partitions that it leads. */
-export function loadsOf(
+export function nodeLoadsOf(
   nodes: readonly number[],
-  partitions: readonly HeatedPartition[],
-  steering: Steering,
+  partitions: readonly PartitionLoad[],
+  overrides: LeaderOverrides,
 ): Map<number, number> {
   const loads = new Map(nodes.map((node) => [node, 0]));
   for (const { partition, heat, candidates } of partitions) {
-    const leader = steering.get(partition) ?? candidates[0];
+    const leader = overrides.get(partition) ?? candidates[0];
     if (leader !== undefined) loads.set(leader, (loads.get(leader) ?? 0) + heat);
   }
   return loads;
 }
 
 interface Move {
-  readonly of: HeatedPartition;
+  readonly of: PartitionLoad;
   readonly to: number;
   /**
    * The benefit of this leadership transfer: how much it lowers the maximum of the old leader's and the new leader's
@@ -95,18 +100,18 @@ interface Move {
 }
 
 function bestMove(
-  partitions: readonly HeatedPartition[],
-  steering: Steering,
+  partitions: readonly PartitionLoad[],
+  overrides: LeaderOverrides,
   loads: ReadonlyMap<number, number>,
 ): Move | undefined {
-  const most = Math.max(...loads.values());
+  const max = Math.max(...loads.values());
   let best: Move | undefined;
   for (const one of partitions) {
-    const leader = steering.get(one.partition) ?? one.candidates[0];
-    if (leader === undefined || loads.get(leader) !== most) continue;
-    if (steering.size >= SPREAD.partitions && !steering.has(one.partition)) continue;
+    const leader = overrides.get(one.partition) ?? one.candidates[0];
+    if (leader === undefined || loads.get(leader) !== max) continue;
+    if (overrides.size >= BALANCING_THRESHOLDS.partitions && !overrides.has(one.partition)) continue;
     for (const to of one.candidates) {
-      const gain = Math.min(one.heat, most - (loads.get(to) ?? 0) - one.heat);
+      const gain = Math.min(one.heat, max - (loads.get(to) ?? 0) - one.heat);
       if (gain > (best?.gain ?? 0)) best = { of: one, to, gain };
     }
   }

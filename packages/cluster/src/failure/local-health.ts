@@ -3,17 +3,17 @@
  * peers. A node that was paused has unread messages, and is likely to be paused again.
  *
  * 1. `awakeMs` is the clock for failure detection. A pause of this node advances it by at most two gossip rounds.
- * 2. `stretch` multiplies the timeouts. It rises with event-loop delay, and decays by 10 % per gossip round.
+ * 2. `timeoutMultiplier` multiplies the timeouts. It rises with event-loop delay, and decays by 10 % per gossip round.
  */
 
-const MAX_STRETCH = 8;
+const MAX_TIMEOUT_MULTIPLIER = 8;
 const DECAY = 0.9;
 
 export class LocalHealth {
   readonly #roundMs: number;
   #tickedMs: number;
   #awakeMs = 0;
-  #stretch = 1;
+  #timeoutMultiplier = 1;
 
   constructor(nowMs: number, roundMs: number) {
     this.#roundMs = roundMs;
@@ -21,8 +21,8 @@ export class LocalHealth {
   }
 
   /** The timeout multiplier, from 1 (no delay) to 8. */
-  get stretch(): number {
-    return this.#stretch;
+  get timeoutMultiplier(): number {
+    return this.#timeoutMultiplier;
   }
 
   awakeMs(nowMs: number): number {
@@ -32,7 +32,10 @@ export class LocalHealth {
   /** Call this once per gossip round. */
   tick(nowMs: number): void {
     const roundsTaken = (nowMs - this.#tickedMs) / this.#roundMs;
-    this.#stretch = Math.min(Math.max(1, DECAY * this.#stretch, roundsTaken), MAX_STRETCH);
+    this.#timeoutMultiplier = Math.min(
+      Math.max(1, DECAY * this.#timeoutMultiplier, roundsTaken),
+      MAX_TIMEOUT_MULTIPLIER,
+    );
     this.#awakeMs = this.awakeMs(nowMs);
     this.#tickedMs = nowMs;
   }

@@ -3,12 +3,12 @@ import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import {
-  CONFIRMATIONS,
-  type Entry,
-  type Facts,
+  DOWN_CONFIRMATIONS,
+  type GossipEntry,
+  type PublishedStatus,
   GOSSIP_TYPES,
   type GossipMessage,
-  HEALTHS,
+  HEALTH_STATES,
   MAX_ENTRIES,
 } from './messages.ts';
 
@@ -16,11 +16,11 @@ const RELEASE_BYTES = 32;
 const QUESTION_MARK = 0x3f;
 
 /** A scratch buffer. Each message is built here and then copied, so it needs only one allocation of the exact size. */
-const ROOM = new Uint8Array(4096);
+const SCRATCH = new Uint8Array(4096);
 
 export function encodeGossip({ type, third, entries }: GossipMessage): Uint8Array {
   assert(entries.length > 0 && entries.length <= MAX_ENTRIES, 'a gossip message has 1 to 16 entries');
-  const writer = new ByteWriter(ROOM);
+  const writer = new ByteWriter(SCRATCH);
   writer.u8(GOSSIP_TYPES.indexOf(type) + 1);
   writer.varint(third);
   writer.u8(entries.length);
@@ -35,44 +35,44 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
   const third = reader.varint();
   const count = reader.u8();
   reader.require(count > 0 && count <= MAX_ENTRIES, 'a gossip message has no entries, or too many');
-  const entries: Entry[] = [];
+  const entries: GossipEntry[] = [];
   while (entries.length < count) entries.push(readEntry(reader));
   reader.finish();
   return { type, third, entries };
 }
 
-function writeEntry(writer: ByteWriter, { actor, incarnation, counter, health, accusers, facts }: Entry): void {
-  assert(accusers.length <= CONFIRMATIONS, 'an entry names two accusers at most');
+function writeEntry(writer: ByteWriter, { actor, incarnation, counter, health, accusers, facts }: GossipEntry): void {
+  assert(accusers.length <= DOWN_CONFIRMATIONS, 'an entry names two accusers at most');
   writer.varint(actor);
   writer.varint(incarnation);
   writer.varint(counter);
-  writer.u8(HEALTHS.indexOf(health));
+  writer.u8(HEALTH_STATES.indexOf(health));
   writer.u8(accusers.length);
   for (const accuser of accusers) writer.varint(accuser);
   const lengthAt = writer.grow(1);
-  writeFacts(writer, facts);
+  writeStatus(writer, facts);
   writer.bytes[lengthAt] = writer.end - lengthAt - 1;
 }
 
-function readEntry(reader: ByteReader): Entry {
+function readEntry(reader: ByteReader): GossipEntry {
   const [actor, incarnation, counter] = [reader.varint(), reader.varint(), reader.varint()];
   // Reject the maximum incarnation number: refuting a suspicion requires a higher one, so the member could never refute
   // it.
   reader.require(incarnation < Number.MAX_SAFE_INTEGER, 'incarnation number too large');
-  const health = reader.choice(HEALTHS, 'health');
+  const health = reader.choice(HEALTH_STATES, 'health');
   const count = reader.u8();
-  reader.require(count <= CONFIRMATIONS, 'too many accusers');
+  reader.require(count <= DOWN_CONFIRMATIONS, 'too many accusers');
   const accusers: number[] = [];
   while (accusers.length < count) accusers.push(reader.varint());
   const end = reader.u8() + reader.at;
-  const facts = readFacts(reader);
+  const facts = readStatus(reader);
   reader.require(reader.at <= end, 'the node details in a gossip entry exceed their declared length');
   // Skip fields that a later release may have added.
   if (reader.at < end) reader.raw(end - reader.at);
   return { actor, incarnation, counter, health, accusers, facts };
 }
 
-function writeFacts(writer: ByteWriter, facts: Facts): void {
+function writeStatus(writer: ByteWriter, facts: PublishedStatus): void {
   writer.varint(facts.epoch);
   writer.varint(facts.formatNumber);
   writer.varint(facts.commandsPerSecond);
@@ -88,7 +88,7 @@ function writeFacts(writer: ByteWriter, facts: Facts): void {
   }
 }
 
-function readFacts(reader: ByteReader): Facts {
+function readStatus(reader: ByteReader): PublishedStatus {
   const [epoch, formatNumber, commandsPerSecond] = [reader.varint(), reader.varint(), reader.varint()];
   const [freeMiB, hints, oldestStamp, horizon] = [reader.varint(), reader.varint(), reader.varint(), reader.varint()];
   const length = reader.u8();

@@ -7,28 +7,28 @@
  * 3. Only a new incarnation clears a suspicion. A higher counter does not, because it may have been sent before a
  *    crash.
  */
-import { CONFIRMATIONS, type Entry, HEALTHS, NO_FACTS } from './messages.ts';
+import { DOWN_CONFIRMATIONS, type GossipEntry, HEALTH_STATES, EMPTY_PUBLISHED_STATUS } from './messages.ts';
 
-export function unheardEntry(actor: number): Entry {
-  return { actor, incarnation: 0, counter: 0, health: 'alive', accusers: [], facts: NO_FACTS };
+export function initialEntry(actor: number): GossipEntry {
+  return { actor, incarnation: 0, counter: 0, health: 'alive', accusers: [], facts: EMPTY_PUBLISHED_STATUS };
 }
 
-/** Returns the same object as `known` if the received entry, `told`, adds nothing. */
-export function mergeEntries(known: Entry, told: Entry): Entry {
-  if (told.incarnation !== known.incarnation) return told.incarnation > known.incarnation ? told : known;
-  const isWorse = HEALTHS.indexOf(told.health) > HEALTHS.indexOf(known.health);
-  const added = told.accusers.filter((accuser) => !known.accusers.includes(accuser));
-  const hasMore = added.length > 0 && known.accusers.length < CONFIRMATIONS;
-  if (!isWorse && !hasMore && told.counter <= known.counter) return known;
+/** Returns the same object as `known` if the received entry, `received`, adds nothing. */
+export function mergeEntries(known: GossipEntry, received: GossipEntry): GossipEntry {
+  if (received.incarnation !== known.incarnation) return received.incarnation > known.incarnation ? received : known;
+  const isWorse = HEALTH_STATES.indexOf(received.health) > HEALTH_STATES.indexOf(known.health);
+  const added = received.accusers.filter((accuser) => !known.accusers.includes(accuser));
+  const hasMore = added.length > 0 && known.accusers.length < DOWN_CONFIRMATIONS;
+  if (!isWorse && !hasMore && received.counter <= known.counter) return known;
   return {
-    ...(told.counter > known.counter ? told : known),
-    health: isWorse ? told.health : known.health,
-    accusers: hasMore ? [...known.accusers, ...added].slice(0, CONFIRMATIONS) : known.accusers,
+    ...(received.counter > known.counter ? received : known),
+    health: isWorse ? received.health : known.health,
+    accusers: hasMore ? [...known.accusers, ...added].slice(0, DOWN_CONFIRMATIONS) : known.accusers,
   };
 }
 
 /** Whether `entry` shows a later heartbeat than `other`. */
-export function isLater(entry: Entry, other: Entry): boolean {
+export function hasLaterHeartbeat(entry: GossipEntry, other: GossipEntry): boolean {
   return entry.incarnation === other.incarnation
     ? entry.counter > other.counter
     : entry.incarnation > other.incarnation;
@@ -38,6 +38,8 @@ export function isLater(entry: Entry, other: Entry): boolean {
  * Downgrades a received `down` status to `suspect` unless enough nodes confirm it. One node's report is unreliable,
  * because a node cut off by a network partition considers all others down.
  */
-export function asHearsay(told: Entry): Entry {
-  return told.health === 'down' && told.accusers.length < CONFIRMATIONS ? { ...told, health: 'suspect' } : told;
+export function downgradeIfUnconfirmed(received: GossipEntry): GossipEntry {
+  return received.health === 'down' && received.accusers.length < DOWN_CONFIRMATIONS
+    ? { ...received, health: 'suspect' }
+    : received;
 }

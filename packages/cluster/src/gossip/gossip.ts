@@ -13,28 +13,28 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import { LocalHealth } from '../failure/local-health.ts';
-import { Watch } from '../failure/watch.ts';
-import { asHearsay, isLater, unheardEntry } from './entries.ts';
+import { HeartbeatMonitor } from '../failure/heartbeat-monitor.ts';
+import { downgradeIfUnconfirmed, hasLaterHeartbeat, initialEntry } from './entries.ts';
 import { MemberList } from './member-list.ts';
-import { CONFIRMATIONS, type Entry, type Facts, type GossipMessage } from './messages.ts';
+import { DOWN_CONFIRMATIONS, type GossipEntry, type PublishedStatus, type GossipMessage } from './messages.ts';
 
 export const ROUND_MS = 250;
 
-const WATCHED = 3;
+const MONITORED = 3;
 /**
  * Maximum number of members that one node monitors for failure. A node monitors the members that follow it in a fixed
  * order, taking as many as it needs to include three that are not suspected. Going past the suspected ones lets it
  * detect that several consecutive members have failed together.
  */
-const MAX_WATCHED = 6;
+const MAX_MONITORED = 6;
 const RANDOM_PINGS = 2;
 const HELPERS = 3;
 /**
- * `MAX_PROBES` is the maximum number of indirect probes that this node requests per gossip round. `MAX_HELPED` is the
- * maximum number that it performs for other nodes per round.
+ * `MAX_PROBES` is the maximum number of indirect probes that this node requests per gossip round. `MAX_RELAYED_PROBES`
+ * is the maximum number that it performs for other nodes per round.
  */
 const MAX_PROBES = 2;
-const MAX_HELPED = 8;
+const MAX_RELAYED_PROBES = 8;
 /**
  * Maximum number of random draws per member to be selected. Without this limit, selection could take a long time when
  * most members are unsuitable.
@@ -55,7 +55,7 @@ export interface GossipParts {
   readonly probe: Probe;
   send(to: number, message: GossipMessage): void;
   /** Called when this node's gossip state about another member changes. */
-  onChange(entry: Entry, before: Entry): void;
+  onChange(entry: GossipEntry, before: GossipEntry): void;
 }
 
 export class Gossip {
@@ -63,10 +63,10 @@ export class Gossip {
   readonly #list: MemberList;
   readonly #health: LocalHealth;
   readonly #nowMs: () => number;
-  readonly #neverDenies: boolean;
-  #watches = new Map<number, Watch>();
-  #own: Entry;
-  #helped = 0;
+  readonly #neverRefutes: boolean;
+  #monitors = new Map<number, HeartbeatMonitor>();
+  #own: GossipEntry;
+  #relayedProbes = 0;
   /** The number of suspicions that this node has refuted since it started. */
   denials = 0;
 
@@ -75,18 +75,18 @@ export class Gossip {
     this.#parts = parts;
     this.#list = new MemberList(actor);
     this.#nowMs = probe.planted('detector-on-wall-clock') ? () => clock.wallMs() : () => clock.monotonicMs();
-    this.#neverDenies = probe.planted('accusation-undeniable');
+    this.#neverRefutes = probe.planted('accusation-undeniable');
     this.#health = new LocalHealth(this.#nowMs(), ROUND_MS);
-    this.#own = { ...unheardEntry(actor), incarnation: boot * INCARNATIONS_PER_BOOT };
+    this.#own = { ...initialEntry(actor), incarnation: boot * INCARNATIONS_PER_BOOT };
   }
 
   /** The multiplier for this node's timeouts, which rises when its own event loop is delayed. */
   get stretch(): number {
-    return this.#health.stretch;
+    return this.#health.timeoutMultiplier;
   }
 
   /** Returns the gossip entry of the node with the id `actor`, or `undefined` if it is not a member. */
-  entryOf(actor: number): Entry | undefined {
+  entryOf(actor: number): GossipEntry | undefined {
     return actor === this.#own.actor ? this.#own : this.#list.get(actor);
   }
 
@@ -94,24 +94,24 @@ export class Gossip {
     this.#list.setMembers(actors);
   }
 
-  round(facts: Facts): void {
+  round(facts: PublishedStatus): void {
     this.#health.tick(this.#nowMs());
     this.#own = { ...this.#own, counter: this.#own.counter + 1, facts };
-    this.#helped = 0;
-    this.#chooseWatched();
-    this.#judge();
-    const others = this.#draw(RANDOM_PINGS, ({ actor }) => !this.#watches.has(actor));
-    for (const actor of [...this.#watches.keys(), ...others]) this.#send(actor, 'ping', 0);
+    this.#relayedProbes = 0;
+    this.#chooseMonitored();
+    this.#evaluateMonitors();
+    const others = this.#pickRandom(RANDOM_PINGS, ({ actor }) => !this.#monitors.has(actor));
+    for (const actor of [...this.#monitors.keys(), ...others]) this.#send(actor, 'ping', 0);
   }
 
   receive(from: number, { type, third, entries }: GossipMessage): void {
     if (this.#list.get(from) === undefined) return;
-    const outdated = entries.filter((told) => this.#take(told, from)).map(({ actor }) => actor);
+    const outdated = entries.filter((received) => this.#receiveEntry(received, from)).map(({ actor }) => actor);
     if (type === 'ping') this.#send(from, 'ack', third, outdated);
     if (type === 'report' || this.#list.get(third) === undefined) return;
     if (type === 'ack') this.#send(third, 'report', from, [from]);
-    if (type === 'probe' && this.#helped < MAX_HELPED) {
-      this.#helped += 1;
+    if (type === 'probe' && this.#relayedProbes < MAX_RELAYED_PROBES) {
+      this.#relayedProbes += 1;
       this.#send(third, 'ping', from);
     }
   }
@@ -120,60 +120,61 @@ export class Gossip {
    * Merges a received gossip entry. Returns true if the entry was outdated, in which case the sender should be sent the
    * newer one.
    */
-  #take(told: Entry, from: number): boolean {
-    if (told.actor === this.#own.actor) this.#denyIfWrong(told);
-    const known = this.#list.get(told.actor);
+  #receiveEntry(received: GossipEntry, from: number): boolean {
+    if (received.actor === this.#own.actor) this.#refuteIfWrong(received);
+    const known = this.#list.get(received.actor);
     if (known === undefined) return false;
-    this.#merge(known, asHearsay(told));
+    this.#merge(known, downgradeIfUnconfirmed(received));
     // Return true if this node has a newer gossip entry than the one received. That can happen even for the sender's
     // entry about itself, if the sender restarted from an outdated disk.
-    return told.actor === from ? isLater(known, told) : known.incarnation > told.incarnation;
+    return received.actor === from ? hasLaterHeartbeat(known, received) : known.incarnation > received.incarnation;
   }
 
   /**
    * Raises this node's incarnation to refute a suspicion. It also does so if the received entry about this node is
    * newer than the local one, which happens after a restart from a lost or outdated disk.
    */
-  #denyIfWrong(told: Entry): void {
+  #refuteIfWrong(received: GossipEntry): void {
     const own = this.#own;
-    const isAccused = told.health !== 'alive' && told.incarnation >= own.incarnation;
-    if (this.#neverDenies || !(isAccused || isLater(told, own))) return;
-    this.#own = { ...own, incarnation: told.incarnation + 1 };
+    const isAccused = received.health !== 'alive' && received.incarnation >= own.incarnation;
+    if (this.#neverRefutes || !(isAccused || hasLaterHeartbeat(received, own))) return;
+    this.#own = { ...own, incarnation: received.incarnation + 1 };
     if (isAccused) this.denials += 1;
     this.#parts.probe.reached(isAccused ? 'gossip: denied' : 'gossip: incarnation caught up');
   }
 
-  #merge(known: Entry, told: Entry): void {
-    const entry = this.#list.merge(known, told);
+  #merge(known: GossipEntry, received: GossipEntry): void {
+    const entry = this.#list.merge(known, received);
     if (entry === known) return;
-    const hasRisen = entry.incarnation > known.incarnation || (entry.health === 'alive' && isLater(entry, known));
-    if (hasRisen) this.#watches.get(entry.actor)?.counterRose(this.#awakeMs());
+    const hasRisen =
+      entry.incarnation > known.incarnation || (entry.health === 'alive' && hasLaterHeartbeat(entry, known));
+    if (hasRisen) this.#monitors.get(entry.actor)?.onHeartbeat(this.#awakeMs());
     this.#parts.onChange(entry, known);
   }
 
-  #chooseWatched(): void {
-    const watches = new Map<number, Watch>();
+  #chooseMonitored(): void {
+    const watches = new Map<number, HeartbeatMonitor>();
     let alive = 0;
     for (const actor of this.#list.successors) {
-      if (alive === WATCHED || watches.size === MAX_WATCHED) break;
-      const { health } = this.#list.get(actor) as Entry;
+      if (alive === MONITORED || watches.size === MAX_MONITORED) break;
+      const { health } = this.#list.get(actor) as GossipEntry;
       if (health === 'down') continue;
       if (health === 'alive') alive += 1;
-      watches.set(actor, this.#watches.get(actor) ?? new Watch(this.#awakeMs(), ROUND_MS));
+      watches.set(actor, this.#monitors.get(actor) ?? new HeartbeatMonitor(this.#awakeMs(), ROUND_MS));
     }
-    this.#watches = watches;
+    this.#monitors = watches;
   }
 
-  #judge(): void {
+  #evaluateMonitors(): void {
     const self = this.#own.actor;
     let probes = 0;
-    for (const [actor, watch] of this.#watches) {
-      const known = this.#list.get(actor) as Entry;
-      const isConfirmed = known.accusers.filter((accuser) => accuser !== self).length >= CONFIRMATIONS - 1;
-      const judgement = watch.judge(this.#awakeMs(), this.#health.stretch, isConfirmed);
+    for (const [actor, watch] of this.#monitors) {
+      const known = this.#list.get(actor) as GossipEntry;
+      const isConfirmed = known.accusers.filter((accuser) => accuser !== self).length >= DOWN_CONFIRMATIONS - 1;
+      const judgement = watch.evaluate(this.#awakeMs(), this.#health.timeoutMultiplier, isConfirmed);
       if (judgement === 'probe' && probes < MAX_PROBES) {
         probes += 1;
-        const helpers = this.#draw(HELPERS, (entry) => entry.actor !== actor && entry.health === 'alive');
+        const helpers = this.#pickRandom(HELPERS, (entry) => entry.actor !== actor && entry.health === 'alive');
         for (const helper of helpers) this.#send(helper, 'probe', actor);
       } else if (judgement === 'accuse' || judgement === 'convict') {
         if (judgement === 'convict') this.#parts.probe.reached('gossip: convicted');
@@ -183,7 +184,7 @@ export class Gossip {
   }
 
   /** Picks up to `count` random members that satisfy `fits`. A small ring is searched exhaustively. */
-  #draw(count: number, fits: (entry: Entry) => boolean): number[] {
+  #pickRandom(count: number, fits: (entry: GossipEntry) => boolean): number[] {
     const { successors } = this.#list;
     const drawn = new Set<number>();
     const isSmall = successors.length <= count * DRAWS;
@@ -191,7 +192,7 @@ export class Gossip {
     for (let draw = 0; draw < Math.min(count * DRAWS, successors.length) && drawn.size < count; draw += 1) {
       const at = isSmall ? (first + draw) % successors.length : this.#parts.random.below(successors.length);
       const actor = successors[at] as number;
-      if (fits(this.#list.get(actor) as Entry)) drawn.add(actor);
+      if (fits(this.#list.get(actor) as GossipEntry)) drawn.add(actor);
     }
     return [...drawn];
   }

@@ -7,15 +7,15 @@
  *    status, and any missed news.
  */
 import { mix32 } from '@torc/base/hash';
-import { mergeEntries, unheardEntry } from './entries.ts';
-import { type Entry, MAX_ENTRIES } from './messages.ts';
+import { mergeEntries, initialEntry } from './entries.ts';
+import { type GossipEntry, MAX_ENTRIES } from './messages.ts';
 
 const REPEATS_PER_DOUBLING = 4;
 const ENTRIES_IN_TURN = 2;
 
 export class MemberList {
   readonly #self: number;
-  readonly #entries = new Map<number, Entry>();
+  readonly #entries = new Map<number, GossipEntry>();
   /**
    * Maps the id of each member whose status recently changed to the number of messages that must still include its
    * entry. Least recently sent first.
@@ -36,7 +36,7 @@ export class MemberList {
     return this.#successors;
   }
 
-  get(actor: number): Entry | undefined {
+  get(actor: number): GossipEntry | undefined {
     return this.#entries.get(actor);
   }
 
@@ -49,16 +49,16 @@ export class MemberList {
       this.#entries.delete(actor);
       this.#news.delete(actor);
     }
-    for (const actor of others) if (!this.#entries.has(actor)) this.#entries.set(actor, unheardEntry(actor));
+    for (const actor of others) if (!this.#entries.has(actor)) this.#entries.set(actor, initialEntry(actor));
     // Each node monitors the members that follow it in this order. Sort by a hash of the id, because members with
     // consecutive ids often share a rack and would fail together with their monitors.
     const distance = (actor: number): number => (mix32(actor) - mix32(this.#self)) >>> 0;
     this.#successors = [...others].sort((a, b) => distance(a) - distance(b));
   }
 
-  /** Merges the received entry `told` into the stored entry `known`, and returns the result. */
-  merge(known: Entry, told: Entry): Entry {
-    const merged = mergeEntries(known, told);
+  /** Merges the received entry `received` into the stored entry `known`, and returns the result. */
+  merge(known: GossipEntry, received: GossipEntry): GossipEntry {
+    const merged = mergeEntries(known, received);
     if (merged === known) return known;
     this.#entries.set(known.actor, merged);
     // A higher incarnation number is worth broadcasting only if this node already knew an earlier incarnation of the
@@ -75,7 +75,7 @@ export class MemberList {
    * Selects the entries for a message: this node's own, those of the `wanted` members, recently changed ones, and the
    * next ones in round-robin order.
    */
-  select(own: Entry, wanted: readonly number[]): Entry[] {
+  select(own: GossipEntry, wanted: readonly number[]): GossipEntry[] {
     const chosen = new Set(wanted.slice(0, MAX_ENTRIES / 2));
     const sent: [number, number][] = [];
     for (const item of this.#news) {

@@ -4,20 +4,20 @@
  * The health states of a member, each encoded as its index in this list. If two reports have the same incarnation
  * number, the state that comes later in this list wins.
  */
-export const HEALTHS = ['alive', 'suspect', 'down'] as const;
-export type Health = (typeof HEALTHS)[number];
+export const HEALTH_STATES = ['alive', 'suspect', 'down'] as const;
+export type Health = (typeof HEALTH_STATES)[number];
 
 /**
  * The number of nodes that must suspect a member before the others accept that it is down. An entry lists at most this
  * many suspecting nodes.
  */
-export const CONFIRMATIONS = 2;
+export const DOWN_CONFIRMATIONS = 2;
 
 /** Maximum number of entries in one message. */
 export const MAX_ENTRIES = 16;
 
 /** Status data that a member publishes about itself. Gossip only transports it. */
-export interface Facts {
+export interface PublishedStatus {
   /** The epoch of the member's topology. */
   readonly epoch: number;
   /** The newest version of Torc's data formats that the member can read and write. */
@@ -40,7 +40,7 @@ export interface Facts {
   readonly horizon: number;
 }
 
-export const NO_FACTS: Facts = {
+export const EMPTY_PUBLISHED_STATUS: PublishedStatus = {
   epoch: 0,
   formatNumber: 0,
   release: '',
@@ -52,7 +52,7 @@ export const NO_FACTS: Facts = {
 };
 
 /** The gossip state of one member. */
-export interface Entry {
+export interface GossipEntry {
   readonly actor: number;
   /**
    * The member's incarnation number, as in SWIM. Only the member itself increases it: at each start, and to refute a
@@ -68,7 +68,7 @@ export interface Entry {
    */
   readonly accusers: readonly number[];
   /** The status data that the member published with this value of its heartbeat counter. */
-  readonly facts: Facts;
+  readonly facts: PublishedStatus;
 }
 
 /**
@@ -87,5 +87,5 @@ export interface GossipMessage {
    */
   readonly third: number;
   /** The sender's own entry comes first. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly GossipEntry[];
 }

@@ -17,7 +17,7 @@ interface Counter {
   readonly missed: number;
 }
 
-export interface Hitter {
+export interface WeightedItem {
   readonly item: string;
   readonly weight: number;
 }
@@ -48,7 +48,7 @@ export class HeavyHitters {
   }
 
   /** Iterates in no particular order. */
-  *[Symbol.iterator](): Generator<Hitter> {
+  *[Symbol.iterator](): Generator<WeightedItem> {
     for (const [item, { weight }] of this.#counters) yield { item, weight };
   }
 
@@ -62,7 +62,7 @@ export class HeavyHitters {
 }
 
 /** Sums the weights of equal items, and returns the `count` heaviest. */
-export function heaviest(hitters: Iterable<Hitter>, count: number): Hitter[] {
+export function heaviestItems(hitters: Iterable<WeightedItem>, count: number): WeightedItem[] {
   const sums = new Map<string, number>();
   for (const { item, weight } of hitters) sums.set(item, (sums.get(item) ?? 0) + weight);
   const all = Array.from(sums, ([item, weight]) => ({ item, weight }));

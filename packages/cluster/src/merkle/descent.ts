@@ -2,8 +2,8 @@
  * Finds the leaves in which another replica's Merkle tree differs from the local one, from the root down. Only
  * differing nodes are expanded, so equal trees take one round trip, and one differing key takes four.
  *
- * This class does no I/O. The caller reads a list of tree nodes from `question`, fetches their children from the other
- * replica, and passes those to `answer`.
+ * This class does no I/O. The caller reads a list of tree nodes from `nodesToExpand`, fetches their children from the
+ * other replica, and passes those to `receiveChildren`.
  */
 import { isLeaf, type MerkleTree, parentOf, ROOT, type TreeNode } from './tree.ts';
 
@@ -11,16 +11,16 @@ import { isLeaf, type MerkleTree, parentOf, ROOT, type TreeNode } from './tree.t
  * Maximum number of Merkle tree nodes whose children are fetched in one request. One database's subtree has exactly
  * this many nodes on the level above its leaves.
  */
-export const MAX_OPENED = 256;
+export const MAX_NODES_PER_REQUEST = 256;
 
-export class Descent {
+export class MerkleDescent {
   /**
    * The Merkle leaves found so far to differ between the two replicas. The list is complete once no tree nodes remain
    * to be fetched.
    */
   readonly leaves: number[] = [];
   readonly #own: MerkleTree;
-  readonly #unopened: number[] = [ROOT];
+  readonly #unexpanded: number[] = [ROOT];
 
   constructor(own: MerkleTree) {
     this.#own = own;
@@ -30,16 +30,16 @@ export class Descent {
    * The Merkle tree nodes whose children must be fetched from the other replica next. Empty when the comparison is
    * finished.
    */
-  get question(): number[] {
-    return this.#unopened.slice(0, MAX_OPENED);
+  get nodesToExpand(): number[] {
+    return this.#unexpanded.slice(0, MAX_NODES_PER_REQUEST);
   }
 
   /**
    * Compares tree nodes received from the other replica with the local ones. Children of nodes that were not requested
    * are ignored, so a faulty reply cannot prolong the comparison forever.
    */
-  answer(children: readonly TreeNode[]): void {
-    const opened = new Set(this.#unopened.splice(0, MAX_OPENED));
+  receiveChildren(children: readonly TreeNode[]): void {
+    const opened = new Set(this.#unexpanded.splice(0, MAX_NODES_PER_REQUEST));
     const own = new Map(this.#own.childrenOf([...opened]).map((one) => [one.node, one]));
     for (const { node, low, high } of children) {
       if (node === ROOT || !opened.has(parentOf(node))) continue;
@@ -51,6 +51,6 @@ export class Descent {
   }
 
   #differs(node: number): void {
-    (isLeaf(node) ? this.leaves : this.#unopened).push(node);
+    (isLeaf(node) ? this.leaves : this.#unexpanded).push(node);
   }
 }

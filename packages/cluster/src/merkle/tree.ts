@@ -59,7 +59,7 @@ export interface KeyedRecord {
 }
 
 /** An inclusive range of positions on the hash ring, within one database. */
-export interface Arc {
+export interface HashRange {
   readonly bucket: number;
   readonly first: number;
   readonly last: number;
@@ -145,19 +145,19 @@ export function isLeaf(node: number): boolean {
  * Returns the ranges of the hash ring that these Merkle leaves cover in partition `index`. The ranges are sorted, and
  * adjacent ones are merged.
  */
-export function arcsOf(leaves: readonly number[], partitionBits: number, index: number): Arc[] {
+export function hashRangesOf(leaves: readonly number[], partitionBits: number, index: number): HashRange[] {
   const width = 2 ** (32 - partitionBits - LEAF_BITS);
-  const arcs: Arc[] = [];
+  const hashRanges: HashRange[] = [];
   for (const leaf of [...new Set(leaves)].sort((a, b) => a - b)) {
     assert(isLeaf(leaf), 'only a leaf has an arc');
     const bucket = bucketOf(leaf);
     const first = (index * LEAVES + (leaf % PER_BUCKET) - FIRST_LEAF) * width;
-    const before = arcs.at(-1);
+    const before = hashRanges.at(-1);
     if (before?.bucket === bucket && before.last + 1 === first)
-      arcs[arcs.length - 1] = { ...before, last: before.last + width };
-    else arcs.push({ bucket, first, last: first + width - 1 });
+      hashRanges[hashRanges.length - 1] = { ...before, last: before.last + width };
+    else hashRanges.push({ bucket, first, last: first + width - 1 });
   }
-  return arcs;
+  return hashRanges;
 }
 
 function bucketOf(node: number): number {

@@ -5,10 +5,10 @@
  */
 import { partnerCounts, partnerLimit } from '../placement/copysets.ts';
 import { planReplicas } from '../placement/plan.ts';
-import { dcsOutOf } from '../topology/out-of-service.ts';
-import { aboutClass, type Member, memberOf, type Topology, UNSHARDED_CLASS } from '../topology/topology.ts';
-import { plannedClasses } from './home.ts';
-import { ChangeRefusal, type ChangeRequest, goalOf, startChange } from './requests.ts';
+import { outOfServiceDcs } from '../topology/out-of-service.ts';
+import { prefixWithClassName, type Member, memberOf, type Topology, UNSHARDED_CLASS } from '../topology/topology.ts';
+import { planTargetReplicas } from './target-placement.ts';
+import { ChangeRefusal, type ChangeRequest, planGoalOf, startChange } from './requests.ts';
 
 /**
  * The free disk space that a member needs in order to receive replicas: at least `bytes`, and at least the fraction
@@ -16,14 +16,14 @@ import { ChangeRefusal, type ChangeRequest, goalOf, startChange } from './reques
  */
 const FREE = { bytes: 256 * 1024 * 1024, share: 0.25 };
 
-export interface Stock {
+export interface DiskUsage {
   readonly storedBytes: number;
   readonly freeBytes: number;
   /** The part of `storedBytes` that belongs to each unsharded database, by database number. */
   readonly unshardedBytes?: ReadonlyMap<number, number>;
 }
 
-export interface Transfer {
+export interface PlannedTransfer {
   /**
    * The name of the member that the data is copied from. Normally this is the member that gives up the replicas. If no
    * member gives them up, or that member is dead, it is another member that has the data.
@@ -34,7 +34,7 @@ export interface Transfer {
   readonly bytes: number;
 }
 
-export interface MemberOutlook {
+export interface MemberForecast {
   readonly node: string;
   readonly replicasBefore: number;
   readonly replicasAfter: number;
@@ -49,8 +49,8 @@ export interface ChangePlan {
   /** The number of replicas to copy, including the unfinished work of earlier changes. */
   readonly replicas: number;
   readonly bytes: number;
-  readonly transfers: readonly Transfer[];
-  readonly members: readonly MemberOutlook[];
+  readonly transfers: readonly PlannedTransfer[];
+  readonly members: readonly MemberForecast[];
   /** How far the most loaded member exceeds its weighted share: 0.02 means 2 %. */
   readonly imbalanceBefore: number;
   readonly imbalanceAfter: number;
@@ -71,39 +71,44 @@ export function reserveBytes(storedBytes: number): number {
 }
 
 /**
- * Returns the average size of a replica in bytes. `stocks` maps the name of each reachable member to its disk usage.
+ * Returns the average size of a replica in bytes. `diskUsages` maps the name of each reachable member to its disk
+ * usage.
  */
-export function replicaBytesOf(topology: Topology, stocks: ReadonlyMap<string, Stock>): number {
+export function replicaBytesOf(topology: Topology, diskUsages: ReadonlyMap<string, DiskUsage>): number {
   const held = countsOf(countedRows(topology));
   let [bytes, replicas] = [0, 0];
   for (const { actor, id } of topology.members) {
-    if (!stocks.has(id) || !held.has(actor)) continue;
-    bytes += stocks.get(id)?.storedBytes ?? 0;
+    if (!diskUsages.has(id) || !held.has(actor)) continue;
+    bytes += diskUsages.get(id)?.storedBytes ?? 0;
     replicas += held.get(actor) ?? 0;
   }
   return replicas === 0 ? 0 : bytes / replicas;
 }
 
 /**
- * Previews a membership change without applying it. `stocks` holds the disk usage of the reachable members and of any
- * joining node. Throws a `TopologyError` (usually a `ChangeRefusal`) if the change is not possible.
+ * Previews a membership change without applying it. `diskUsages` holds the disk usage of the reachable members and of
+ * any joining node. Throws a `TopologyError` (usually a `ChangeRefusal`) if the change is not possible.
  */
-export function planChange(topology: Topology, request: ChangeRequest, stocks: ReadonlyMap<string, Stock>): ChangePlan {
-  const silent = topology.members.map(({ id }) => id).filter((id) => !stocks.has(id));
+export function planChange(
+  topology: Topology,
+  request: ChangeRequest,
+  diskUsages: ReadonlyMap<string, DiskUsage>,
+): ChangePlan {
+  const silent = topology.members.map(({ id }) => id).filter((id) => !diskUsages.has(id));
   const next = startChange(topology, request, { by: 'plan', wallMs: 0, silent });
-  const sizes = partitionSizes(topology, stocks);
+  const sizes = partitionSizes(topology, diskUsages);
   const bytesOn = (actor: number, holders: Rows): number =>
     Math.round(sizes.reduce((sum, bytes, at) => sum + (holders[at]?.includes(actor) ? bytes : 0), 0));
   const [rows, homes] = [countedRows(topology), next.classes.flatMap((placed) => placed.homes ?? [])];
   const [before, after] = [countsOf(rows), countsOf(homes)];
   const transfers = transfersOf(next, { rows, homes, sizes }, silent);
-  const members = next.members.map(({ actor, id }): MemberOutlook => {
+  const members = next.members.map(({ actor, id }): MemberForecast => {
     const [replicasBefore, replicasAfter] = [before.get(actor) ?? 0, after.get(actor) ?? 0];
     const [bytesBefore, bytesAfter] = [bytesOn(actor, rows), bytesOn(actor, homes)];
-    const freeBytes = stocks.get(id)?.freeBytes ?? null;
+    const freeBytes = diskUsages.get(id)?.freeBytes ?? null;
     return { node: id, replicasBefore, replicasAfter, bytesBefore, bytesAfter, freeBytes };
   });
-  for (const member of members) requireRoom(member, transfers);
+  for (const member of members) requireFreeSpace(member, transfers);
   const replicas = transfers.reduce((sum, one) => sum + one.replicas, 0);
   const { isDead = false, node = '' } = next.changes?.at(-1) ?? {};
   return {
@@ -117,7 +122,7 @@ export function planChange(topology: Topology, request: ChangeRequest, stocks: R
     violations: violationTexts(next),
     warnings: [...warningsOf(next, silent, isDead ? node : undefined), ...partnerNotes(topology, next, request)],
     isDead,
-    isFullyReplicated: silent.length === 0 && isWhole(topology),
+    isFullyReplicated: silent.length === 0 && hasAllReplicas(topology),
   };
 }
 
@@ -128,7 +133,7 @@ export function planChange(topology: Topology, request: ChangeRequest, stocks: R
 function violationTexts(topology: Topology): string[] {
   return planReplicas(topology)
     .violations.filter(({ kind }) => kind !== 'spare-host')
-    .map(({ placementClass, what }) => aboutClass(placementClass, what));
+    .map(({ placementClass, what }) => prefixWithClassName(placementClass, what));
 }
 
 type Rows = readonly (readonly number[])[];
@@ -146,15 +151,15 @@ function countsOf(rows: Rows): Map<number, number> {
 }
 
 /** Estimates the size of one replica of each partition, in the order of `countedRows`. */
-function partitionSizes(topology: Topology, stocks: ReadonlyMap<string, Stock>): number[] {
-  const unsharded = [...stocks.values()].flatMap(({ unshardedBytes = [] }) => [...unshardedBytes]);
+function partitionSizes(topology: Topology, diskUsages: ReadonlyMap<string, DiskUsage>): number[] {
+  const unsharded = [...diskUsages.values()].flatMap(({ unshardedBytes = [] }) => [...unshardedBytes]);
   const databaseBytes = (db: number): number => Math.max(0, ...unsharded.map(([of, bytes]) => (of === db ? bytes : 0)));
-  const shardedStocks = [...stocks].map(([id, stock]) => {
-    const others = [...(stock.unshardedBytes?.values() ?? [])].reduce((sum, bytes) => sum + bytes, 0);
-    return [id, { ...stock, storedBytes: Math.max(0, stock.storedBytes - others) }] as const;
+  const shardedUsages = [...diskUsages].map(([id, usage]) => {
+    const others = [...(usage.unshardedBytes?.values() ?? [])].reduce((sum, bytes) => sum + bytes, 0);
+    return [id, { ...usage, storedBytes: Math.max(0, usage.storedBytes - others) }] as const;
   });
   const sharded = topology.classes.filter(({ name }) => name !== UNSHARDED_CLASS);
-  const shardBytes = replicaBytesOf({ ...topology, classes: sharded }, new Map(shardedStocks));
+  const shardBytes = replicaBytesOf({ ...topology, classes: sharded }, new Map(shardedUsages));
   return topology.classes.flatMap(({ name, placements }) =>
     placements.map((_, index) => (name === UNSHARDED_CLASS ? databaseBytes(index) : shardBytes)),
   );
@@ -167,9 +172,9 @@ interface Partitions {
   readonly sizes: readonly number[];
 }
 
-function transfersOf(next: Topology, { rows, homes, sizes }: Partitions, silent: readonly string[]): Transfer[] {
+function transfersOf(next: Topology, { rows, homes, sizes }: Partitions, silent: readonly string[]): PlannedTransfer[] {
   const nameOf = (actor: number): string => memberOf(next, actor)?.id ?? '';
-  const pairs = new Map<string, Transfer>();
+  const pairs = new Map<string, PlannedTransfer>();
   for (const [at, home] of homes.entries()) {
     const row = rows[at] ?? [];
     const answering = row.filter((actor) => !silent.includes(nameOf(actor)));
@@ -188,7 +193,10 @@ function transfersOf(next: Topology, { rows, homes, sizes }: Partitions, silent:
  * Throws unless the member has enough free disk space for the replicas that it will receive. Replicas that leave the
  * member are not subtracted, because they may be dropped last, and their space is freed only by a later compaction.
  */
-function requireRoom({ node, bytesBefore, freeBytes }: MemberOutlook, transfers: readonly Transfer[]): void {
+function requireFreeSpace(
+  { node, bytesBefore, freeBytes }: MemberForecast,
+  transfers: readonly PlannedTransfer[],
+): void {
   const arriving = transfers.filter(({ to }) => to === node);
   const bytes = arriving.reduce((sum, one) => sum + one.bytes, 0);
   const neededBytes = bytes + reserveBytes(bytesBefore + bytes);
@@ -210,11 +218,11 @@ function imbalanceOf(members: readonly Member[], counts: ReadonlyMap<number, num
 
 function warningsOf(topology: Topology, silent: readonly string[], dead: string | undefined): string[] {
   const { classes, members } = topology;
-  const out = dcsOutOf(topology);
+  const out = outOfServiceDcs(topology);
   // Members of a fenced (forcibly excluded) data centre never receive replicas, so do not warn that they are
   // unreachable.
   const fenced = members.filter(({ dc }) => out.get(dc) === 'fenced').map(({ id }) => id);
-  const pairs = classes.filter(({ homes, copies }) => homes?.[0]?.length === 2 && copies > 2);
+  const pairs = classes.filter(({ homes, replicaCount }) => homes?.[0]?.length === 2 && replicaCount > 2);
   return [
     ...silent
       .filter((id) => id === dead || !fenced.includes(id))
@@ -224,7 +232,10 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
           : `${id} is unreachable: replica moves to it will wait until it returns`,
       ),
     ...pairs.map(({ name }) =>
-      aboutClass(name, 'partitions will have only two replicas, and will have no leader while either replica is down'),
+      prefixWithClassName(
+        name,
+        'partitions will have only two replicas, and will have no leader while either replica is down',
+      ),
     ),
   ];
 }
@@ -234,28 +245,28 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
  * the replicas to fix this, the note says so. Otherwise it recommends `torc rebalance`.
  */
 function partnerNotes(topology: Topology, next: Topology, request: ChangeRequest): string[] {
-  const mostPartners = (rows: Rows = []): number => Math.max(0, ...partnerCounts(rows).values());
-  const regroups = goalOf(request) === 'few-partners';
+  const maxPartners = (rows: Rows = []): number => Math.max(0, ...partnerCounts(rows).values());
+  const regroups = planGoalOf(request) === 'few-partners';
   let regrouped = regroups ? next.classes : undefined;
   return next.classes.flatMap(({ name, homes }, at) => {
-    const before = mostPartners(regroups ? countedRows({ classes: topology.classes.slice(at, at + 1) }) : homes);
+    const before = maxPartners(regroups ? countedRows({ classes: topology.classes.slice(at, at + 1) }) : homes);
     if (before <= partnerLimit(homes?.[0]?.length ?? 0)) return [];
-    regrouped ??= plannedClasses(next, 'few-partners');
-    const after = mostPartners(regrouped[at]?.homes);
+    regrouped ??= planTargetReplicas(next, 'few-partners');
+    const after = maxPartners(regrouped[at]?.homes);
     if (after >= before) return [];
     return regroups
-      ? aboutClass(
+      ? prefixWithClassName(
           name,
           `replicas will be regrouped: a member will share partitions with at most ${after} others instead of ${before}`,
         )
-      : aboutClass(
+      : prefixWithClassName(
           name,
           `a member will share partitions with up to ${before} others: after your last membership change, torc rebalance reduces that to ${after}, which makes writes cheaper`,
         );
   });
 }
 
-function isWhole({ classes }: Topology): boolean {
+function hasAllReplicas({ classes }: Topology): boolean {
   return classes.every(({ homes, placements }) =>
     placements.every(
       ({ replicas }, partition) =>

@@ -4,13 +4,13 @@
  * which moves replicas in the usual way.
  */
 import type { MemberChange } from '../topology/member-change.ts';
-import { dcsOutOf, membersInService, withDcOut } from '../topology/out-of-service.ts';
-import { aboutClass, type Topology } from '../topology/topology.ts';
-import { type Fence, fenceOf } from './fence.ts';
-import { plannedClasses, withHomePlan } from './home.ts';
-import { changesWith, logged } from './open-changes.ts';
-import { type Asker, ChangeRefusal, type ChangeRequest, startChange } from './requests.ts';
-import { votersFor } from './voters.ts';
+import { outOfServiceDcs, membersInService, withDcState } from '../topology/out-of-service.ts';
+import { prefixWithClassName, type Topology } from '../topology/topology.ts';
+import { type FenceResult, fenceDataCentre } from './fence.ts';
+import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
+import { withUpdatedChanges, withLogLine } from './open-changes.ts';
+import { type RequestOrigin, ChangeRefusal, type ChangeRequest, startChange } from './requests.ts';
+import { chooseVoters } from './voters.ts';
 
 export const DC_ACTIONS = ['evacuate', 'fence', 'failback'] as const;
 export type DcAction = (typeof DC_ACTIONS)[number];
@@ -29,7 +29,7 @@ export interface DcRequest {
   readonly dc: string;
 }
 
-export interface DcChange extends Omit<Fence, 'classes'> {
+export interface DcChange extends Omit<FenceResult, 'classes'> {
   /** The topology with the request applied but the rebalance not yet started. Its epoch is unchanged. */
   readonly topology: Topology;
 }
@@ -40,18 +40,26 @@ export interface DcChange extends Omit<Fence, 'classes'> {
  */
 export function dcChangeOf(last: Topology, request: DcRequest, sound: ReadonlySet<number>): DcChange {
   const { action, dc } = request;
-  const stored = withHomePlan(last);
-  requireSense(stored, request, sound);
-  const marked = withDcOut(stored, dc, action === 'failback' ? undefined : action === 'fence' ? 'fenced' : 'evacuated');
+  const stored = withTargetPlacement(last);
+  validateRequest(stored, request, sound);
+  const marked = withDcState(
+    stored,
+    dc,
+    action === 'failback' ? undefined : action === 'fence' ? 'fenced' : 'evacuated',
+  );
   if (!membersInService(marked).some(({ state, weight }) => state === 'active' && weight > 0)) {
     throw new ChangeRefusal(
       'copies',
       `no member outside ${dc} can hold the data: add one, or return another data centre to service with torc dc failback`,
     );
   }
-  const untouched: Fence = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
-  const { classes, ...counts } = action === 'fence' ? fenceOf(marked, dc, sound) : untouched;
-  const topology = { ...marked, classes: plannedClasses({ ...marked, classes }), voters: votersFor(marked, sound) };
+  const untouched: FenceResult = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
+  const { classes, ...counts } = action === 'fence' ? fenceDataCentre(marked, dc, sound) : untouched;
+  const topology = {
+    ...marked,
+    classes: planTargetReplicas({ ...marked, classes }),
+    voters: chooseVoters(marked, sound),
+  };
   if (action === 'evacuate') requireOtherPlace(topology, dc);
   return { topology, ...counts };
 }
@@ -60,18 +68,22 @@ export function dcChangeOf(last: Topology, request: DcRequest, sound: ReadonlySe
 export function startDcChange(
   change: DcChange,
   { action, dc }: DcRequest,
-  asker: Asker,
+  asker: RequestOrigin,
   replicaBytes: number,
 ): Topology {
   const next = startChange(change.topology, DC_REBALANCE, asker, replicaBytes);
   const risk = change.atRisk > 0 ? `: ${change.atRisk} partitions may have lost writes` : '';
-  const begun = logged(next.changes?.at(-1) as MemberChange, asker.wallMs, `for the ${NOUNS[action]} of ${dc}${risk}`);
-  return { ...next, changes: changesWith(next, [begun]) };
+  const begun = withLogLine(
+    next.changes?.at(-1) as MemberChange,
+    asker.wallMs,
+    `for the ${NOUNS[action]} of ${dc}${risk}`,
+  );
+  return { ...next, changes: withUpdatedChanges(next, [begun]) };
 }
 
-function requireSense(topology: Topology, { action, dc }: DcRequest, sound: ReadonlySet<number>): void {
+function validateRequest(topology: Topology, { action, dc }: DcRequest, sound: ReadonlySet<number>): void {
   const members = topology.members.filter((member) => member.dc === dc);
-  const state = dcsOutOf(topology).get(dc);
+  const state = outOfServiceDcs(topology).get(dc);
   if (members.length === 0 && (action !== 'failback' || state === undefined)) {
     const known = [...new Set(topology.members.map((member) => member.dc))].sort().join(', ');
     throw new ChangeRefusal('unknown', `unknown data centre ${dc}; the data centres are ${known}`);
@@ -105,6 +117,6 @@ function requireOtherPlace({ classes, members }: Topology, dc: string): void {
   if (bound !== undefined)
     throw new ChangeRefusal(
       'copies',
-      aboutClass(bound.name, `replicas may be placed only in ${dc}, so they cannot be moved out of it`),
+      prefixWithClassName(bound.name, `replicas may be placed only in ${dc}, so they cannot be moved out of it`),
     );
 }

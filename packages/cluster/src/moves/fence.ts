@@ -8,9 +8,9 @@
  *    continue.
  * 4. A partition without survivors is left unchanged, and has no leader until a replica returns.
  */
-import { isUnanimous, type PlacedClass, type Placement, type Topology } from '../topology/topology.ts';
+import { needsUnanimousVote, type PlacedClass, type Placement, type Topology } from '../topology/topology.ts';
 
-export interface Fence {
+export interface FenceResult {
   readonly classes: readonly PlacedClass[];
   /** The number of partitions that lose replicas. */
   readonly changed: number;
@@ -24,7 +24,7 @@ export interface Fence {
  * Removes the replicas in the lost data centre `dc` from all partitions. `sound` holds the members in other data
  * centres that are reachable and have intact, up-to-date disks.
  */
-export function fenceOf(topology: Topology, dc: string, sound: ReadonlySet<number>): Fence {
+export function fenceDataCentre(topology: Topology, dc: string, sound: ReadonlySet<number>): FenceResult {
   const lost = new Set(topology.members.filter((member) => member.dc === dc).map(({ actor }) => actor));
   const counts = { changed: 0, atRisk: 0, stranded: 0 };
   const fenced = (placement: Placement, home: readonly number[]): Placement => {
@@ -32,7 +32,8 @@ export function fenceOf(topology: Topology, dc: string, sound: ReadonlySet<numbe
     const survivors = replicas.filter(({ actor, counted, rebuilding }) => sound.has(actor) && counted && !rebuilding);
     // If replicas were forcibly removed from this partition before, its next election needs the vote of every remaining
     // replica. Check whether one of those has failed since then, because that would block the election.
-    const lacksSurvivor = isUnanimous(placement) && replicas.some((one) => one.counted && !survivors.includes(one));
+    const lacksSurvivor =
+      needsUnanimousVote(placement) && replicas.some((one) => one.counted && !survivors.includes(one));
     if (!lacksSurvivor && !replicas.some(({ actor }) => lost.has(actor))) return placement;
     counts[survivors.length === 0 ? 'stranded' : 'changed'] += 1;
     if (survivors.length === 0) return placement;

@@ -14,18 +14,18 @@
  *    append that was built under the old assignment of keys is accepted under the new one.
  */
 import { assert } from '@torc/base/assert';
-import { closureOf, layoutOf } from '../topology/database-layout.ts';
-import { edited } from '../topology/edits.ts';
+import { closedDatabasesOf, layoutOf } from '../topology/database-layout.ts';
+import { withNextEpoch } from '../topology/edits.ts';
 import {
-  attemptOf,
+  switchAttemptOf,
   classOfDatabase,
   hasStagingClass,
-  indexesOf,
+  partitionIndexesOf,
   layoutLabels,
   type LayoutRequest,
   layoutRequestsOf,
   STAGING_CLASS,
-  type Switch,
+  type LayoutSwitch,
 } from '../topology/layout-changes.ts';
 import {
   classOf,
@@ -45,7 +45,7 @@ import { withUnshardedClass } from './unsharded-class.ts';
  * - `edit`: propose this topology.
  */
 export type LayoutStep =
-  | ({ readonly kind: 'switch' | 'stage' } & Switch)
+  | ({ readonly kind: 'switch' | 'stage' } & LayoutSwitch)
   | { readonly kind: 'edit'; readonly next: Topology };
 
 export interface LayoutProgress {
@@ -67,22 +67,22 @@ export function withLayoutRequests(topology: Topology, wanted: readonly LayoutRe
   const missing = requests.find(({ db }) => classOf(base, UNSHARDED_CLASS).placements[db] === undefined);
   if (missing !== undefined) throw new TopologyError(`database ${missing.db} cannot be unsharded`);
   const formatNumber = Math.max(base.formatNumber, LAYOUT_CHANGE_FORMAT);
-  return edited(base, { formatNumber, allowsCollections: true, labels: layoutLabels(base, { requests }) });
+  return withNextEpoch(base, { formatNumber, allowsCollections: true, labels: layoutLabels(base, { requests }) });
 }
 
 /** Returns the request that is being carried out. The others wait for it. */
-export function currentRequest(topology: Topology): LayoutRequest | undefined {
+export function currentLayoutRequest(topology: Topology): LayoutRequest | undefined {
   const requests = layoutRequestsOf(topology);
   return requests.find(({ db }) => classOfDatabase(topology, db) === STAGING_CLASS) ?? requests[0];
 }
 
 /** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
 export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
-  if (closureOf(topology) !== undefined || attemptOf(topology) !== undefined) return undefined;
-  const request = currentRequest(topology);
+  if (closedDatabasesOf(topology) !== undefined || switchAttemptOf(topology) !== undefined) return undefined;
+  const request = currentLayoutRequest(topology);
   if (request === undefined) {
     if (!hasStagingClass(topology)) return undefined;
-    return { kind: 'edit', next: edited(topology, { classes: renumbered(topology).slice(0, -1) }) };
+    return { kind: 'edit', next: withNextEpoch(topology, { classes: renumbered(topology).slice(0, -1) }) };
   }
   const { db } = request;
   const [from, to] = [classOfDatabase(topology, db), finalClassOf(topology, request)];
@@ -101,45 +101,53 @@ export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
 /** Returns the next topology, with an empty staging class on the database's current replicas. */
 export function withStagingClass(topology: Topology, db: number): Topology {
   const from = classOfDatabase(topology, db);
-  const { copies, copiesByDc } = classOf(topology, from);
+  const { replicaCount, replicaCountByDc } = classOf(topology, from);
   const number = nextPlacementNumber(topology);
   const placements = placementsOf(topology, from, db).map(({ replicas }) => ({ number, replicas }));
-  const staging = { name: STAGING_CLASS, copies, copiesByDc, placements, homes: homesOf(topology, from, db) };
-  return edited(topology, { classes: [...topology.classes, staging] });
+  const staging = {
+    name: STAGING_CLASS,
+    replicaCount,
+    replicaCountByDc,
+    placements,
+    homes: homesOf(topology, from, db),
+  };
+  return withNextEpoch(topology, { classes: [...topology.classes, staging] });
 }
 
 /** Returns the next topology, which pauses the database. */
-export function withAttempt(topology: Topology, { db, to }: Switch): Topology {
-  return edited(topology, { labels: layoutLabels(topology, { attempt: { epoch: topology.epoch + 1, db, to } }) });
+export function withSwitchAttempt(topology: Topology, { db, to }: LayoutSwitch): Topology {
+  return withNextEpoch(topology, {
+    labels: layoutLabels(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
+  });
 }
 
 /** Returns the next topology, in which the database continues under its old layout. */
-export function withoutAttempt(topology: Topology): Topology {
-  return edited(topology, { labels: layoutLabels(topology, { attempt: undefined }) });
+export function withoutSwitchAttempt(topology: Topology): Topology {
+  return withNextEpoch(topology, { labels: layoutLabels(topology, { attempt: undefined }) });
 }
 
 /** Returns the next topology, which completes the running attempt. */
-export function withSwitch(topology: Topology): Topology {
-  const attempt = attemptOf(topology);
+export function withCompletedSwitch(topology: Topology): Topology {
+  const attempt = switchAttemptOf(topology);
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
   assert(maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
   const isLast = to !== STAGING_CLASS;
   const requests = layoutRequestsOf(topology).filter((request) => request.db !== db || !isLast);
-  return edited(topology, {
+  return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
     classes: renumbered(topology).filter(({ name }) => name !== STAGING_CLASS || !isLast),
     labels: layoutLabels(topology, { requests, attempt: undefined, lastSwitch: attempt }),
   });
 }
 
-export function progressOf(topology: Topology, request: LayoutRequest): LayoutProgress {
+export function layoutProgressOf(topology: Topology, request: LayoutRequest): LayoutProgress {
   const matches = matchesOf(topology, { db: request.db, to: finalClassOf(topology, request) });
   return { placed: matches.filter(Boolean).length, partitions: matches.length };
 }
 
 /** Whether the database can change its layout without copying anything. */
-export function isInPlace(topology: Topology, request: LayoutRequest): boolean {
+export function canSwitchInPlace(topology: Topology, request: LayoutRequest): boolean {
   return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
 }
 
@@ -149,12 +157,12 @@ function finalClassOf(topology: Topology, { db, layout }: LayoutRequest): string
   return layout === 'unsharded' ? UNSHARDED_CLASS : (topology.classes[0]?.name ?? '');
 }
 
-function maySwitch(topology: Topology, change: Switch): boolean {
+function maySwitch(topology: Topology, change: LayoutSwitch): boolean {
   return matchesOf(topology, change).every(Boolean);
 }
 
 /** For each hash range, whether the old and the new partition have the same complete replicas. */
-function matchesOf(topology: Topology, { db, to }: Switch): boolean[] {
+function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
   const targets = placementsOf(topology, to, db);
   const actorsOf = ({ replicas }: Placement): number[] => replicas.map(({ actor }) => actor);
   return placementsOf(topology, classOfDatabase(topology, db), db).map((source, index) => {
@@ -168,7 +176,7 @@ function aimStaging(topology: Topology, db: number, placementClass: string): Lay
   const homes = homesOf(topology, placementClass, db);
   if (JSON.stringify(homes) === JSON.stringify(classOf(topology, STAGING_CLASS).homes)) return undefined;
   const classes = topology.classes.map((placed) => (placed.name === STAGING_CLASS ? { ...placed, homes } : placed));
-  return { kind: 'edit', next: edited(topology, { classes }) };
+  return { kind: 'edit', next: withNextEpoch(topology, { classes }) };
 }
 
 function placementsOf(topology: Topology, placementClass: string, db: number): Placement[] {
@@ -182,7 +190,7 @@ function homesOf(topology: Topology, placementClass: string, db: number): (reado
 /** Converts a list with one item for each partition of a class into one with an item for each hash range. */
 function byRange<T>(topology: Topology, placementClass: string, db: number, items: readonly T[]): T[] {
   const isWhole = placementClass === UNSHARDED_CLASS;
-  return indexesOf(topology, STAGING_CLASS, db).map((index) => items[isWhole ? db : index] as T);
+  return partitionIndexesOf(topology, STAGING_CLASS, db).map((index) => items[isWhole ? db : index] as T);
 }
 
 function renumbered(topology: Topology): PlacedClass[] {
@@ -194,7 +202,7 @@ function renumbered(topology: Topology): PlacedClass[] {
 }
 
 function nextPlacementNumber({ classes }: Topology): number {
-  return classes.flatMap(({ placements }) => placements).reduce((most, { number }) => Math.max(most, number), 0) + 1;
+  return classes.flatMap(({ placements }) => placements).reduce((max, { number }) => Math.max(max, number), 0) + 1;
 }
 
 function isComplete({ replicas }: Placement): boolean {

@@ -23,15 +23,15 @@
  *    leader is active (`fence.ts`).
  */
 import { assert } from '@torc/base/assert';
-import { attemptOf, hasStagingClass } from '../topology/layout-changes.ts';
+import { switchAttemptOf, hasStagingClass } from '../topology/layout-changes.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
-import { isUnanimous, type Member, type Placement, type Topology } from '../topology/topology.ts';
-import { type ClassHome, crowding, type HomePlan, MIN_COPIES } from './home.ts';
-import { deadLeavers, openChanges, subjectsOf } from './open-changes.ts';
-import type { Presence } from './presence.ts';
+import { needsUnanimousVote, type Member, type Placement, type Topology } from '../topology/topology.ts';
+import { type ClassTargets, spreadPenalty, type TargetPlacement, MIN_REPLICAS_FOR_SPARE } from './target-placement.ts';
+import { deadLeavingMembers, openChanges, affectedMembersOf } from './open-changes.ts';
+import type { MemberAvailability } from './availability-tracker.ts';
 
 /** Maximum number of replicas that are being copied at the same time in the whole ring. */
-export const MAX_FILLING = 16;
+export const MAX_CONCURRENT_REBUILDS = 16;
 
 /**
  * Maximum number of partitions whose replicas are reordered in one topology update. Each reordering causes a leader
@@ -43,49 +43,49 @@ const MAX_REORDERED = 32;
  * How much free disk space a member has. With `little`, it gets no new replicas. With `none`, replica transfers to it
  * that are in progress are also aborted.
  */
-export type Room = 'enough' | 'little' | 'none';
+export type FreeSpaceLevel = 'enough' | 'little' | 'none';
 
 /**
  * A partition leader's report on which replicas are caught up. `placement` is the version number of the replica set
  * that the leader is currently using.
  */
-export interface Served {
+export interface LeaderReport {
   readonly placement: number;
   /** The leader and its caught-up followers, whether or not they count towards majorities. */
   readonly caughtUp: readonly number[];
 }
 
-export interface Reports {
+export interface MemberReports {
   /** The free disk space of each member that replied. */
-  readonly rooms: ReadonlyMap<number, Room>;
-  served(placementClass: string, partition: number): Served | undefined;
+  readonly rooms: ReadonlyMap<number, FreeSpaceLevel>;
+  served(placementClass: string, partition: number): LeaderReport | undefined;
   /**
    * Returns the version number of the newest replica set of this partition in which the member `actor` has acted as
    * leader or follower with a complete replica.
    */
-  reached?(at: PartitionAt, actor: number): number | undefined;
+  reached?(at: PartitionRef, actor: number): number | undefined;
 }
 
 /** Planted bugs: the simulator can disable these rules to verify that its checkers detect the consequences. */
-export interface MoveFlaws {
+export interface PlantedMoveBugs {
   readonly countsUnfilled?: boolean;
   readonly stepsUnserved?: boolean;
   readonly stepsTwice?: boolean;
 }
 
-export interface Situation extends Presence {
+export interface MoveInputs extends MemberAvailability {
   readonly topology: Topology;
-  readonly homePlan: HomePlan;
-  readonly flaws?: MoveFlaws;
+  readonly targetPlacement: TargetPlacement;
+  readonly flaws?: PlantedMoveBugs;
 }
 
-export interface PartitionAt {
+export interface PartitionRef {
   readonly placementClass: string;
   readonly partition: number;
 }
 
-/** The inputs for choosing replica moves: the ring's current state (`Situation`), plus some values derived from it. */
-interface Outlook extends Situation {
+/** The inputs for choosing replica moves: the ring's current state (`MoveInputs`), plus some values derived from it. */
+interface MoveContext extends MoveInputs {
   readonly members: ReadonlyMap<number, Member>;
   readonly dead: readonly number[];
   /** Whether a paused membership change blocks replica moves to or from this member. */
@@ -93,10 +93,10 @@ interface Outlook extends Situation {
 }
 
 interface Unsettled {
-  readonly at: PartitionAt;
+  readonly at: PartitionRef;
   readonly placement: Placement;
   readonly actors: readonly number[];
-  readonly classHome: ClassHome;
+  readonly classTargets: ClassTargets;
   readonly home: readonly number[];
   /** The newly added replica, which does not count towards majorities yet. */
   readonly added: number | undefined;
@@ -104,42 +104,42 @@ interface Unsettled {
   readonly hasSurplus: boolean;
 }
 
-type Reported = Unsettled & Pick<Served, 'caughtUp'>;
+type Reported = Unsettled & Pick<LeaderReport, 'caughtUp'>;
 
 /**
  * Returns the partitions whose replicas may need to change, and whose leaders must therefore be asked for a report.
  * Partitions with a move in progress come first.
  */
-export function unsettled(situation: Situation): PartitionAt[] {
-  return unsettledOf(outlookOf(situation))
+export function partitionsToReview(situation: MoveInputs): PartitionRef[] {
+  return unsettledOf(moveContextOf(situation))
     .sort((a, b) => Number(isMoving(b)) - Number(isMoving(a)))
     .map(({ at }) => at);
 }
 
 /** Returns the changes to the partitions' replica sets that the next version of the topology should contain. */
-export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[] {
+export function nextSteps(situation: MoveInputs, reports: MemberReports): ReplicaEdit[] {
   // Any edit would make the attempt to switch a database's layout fail.
-  if (attemptOf(situation.topology) !== undefined) return [];
-  const outlook = outlookOf(situation);
+  if (switchAttemptOf(situation.topology) !== undefined) return [];
+  const outlook = moveContextOf(situation);
   const edits: ReplicaEdit[] = [];
   const reported: Reported[] = [];
   for (const one of unsettledOf(outlook)) {
     const served = reports.served(one.at.placementClass, one.at.partition);
     const dead = deadOfPair(one, outlook, reports);
-    if (isUnanimous(one.placement)) {
+    if (needsUnanimousVote(one.placement)) {
       if (served?.placement === one.placement.number) edits.push({ ...one.at, kind: 'elected' });
     } else if (dead !== undefined) edits.push({ ...one.at, kind: 'drop', from: dead });
     else if (served?.placement === one.placement.number || situation.flaws?.stepsUnserved === true)
       reported.push({ ...one, caughtUp: served?.caughtUp ?? [] });
   }
-  edits.push(...reported.filter(isMoving).flatMap((one) => goOn(one, outlook, reports)));
+  edits.push(...reported.filter(isMoving).flatMap((one) => continueMove(one, outlook, reports)));
   // Compute how many more replica transfers may start. An existing transfer counts against the limit only if its
   // partition's leader has sent a report, because no data is transferred without a leader.
-  let free = MAX_FILLING - reported.filter(({ added }) => added !== undefined).length;
-  const lacksCopy = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
+  let free = MAX_CONCURRENT_REBUILDS - reported.filter(({ added }) => added !== undefined).length;
+  const lacksReplica = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
   const held = heldBy(situation.topology);
-  for (const one of resting.sort((a, b) => lacksCopy(b) - lacksCopy(a))) {
+  for (const one of resting.sort((a, b) => lacksReplica(b) - lacksReplica(a))) {
     if (free <= 0) break;
     const to = receiverOf(one, outlook, reports, held);
     if (to === undefined) continue;
@@ -152,13 +152,13 @@ export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[]
   return edits;
 }
 
-function outlookOf(situation: Situation): Outlook {
+function moveContextOf(situation: MoveInputs): MoveContext {
   const { away, down, steady, topology } = situation;
   const open = openChanges(topology);
   const paused = open.filter(({ state }) => state === 'paused');
-  const subjects = new Set(paused.flatMap((change) => subjectsOf(topology, change)));
+  const subjects = new Set(paused.flatMap((change) => affectedMembersOf(topology, change)));
   const isAllPaused = paused.some(({ kind }) => kind === 'rebalance');
-  const dead = deadLeavers(topology, down);
+  const dead = deadLeavingMembers(topology, down);
   // Normally a member must have been up for a while before it receives replicas. While an operator's change of members
   // or of a layout is running, every member that is currently up may receive them.
   const up = topology.members.map(({ actor }) => actor).filter((actor) => !down.has(actor));
@@ -172,37 +172,37 @@ function outlookOf(situation: Situation): Outlook {
   };
 }
 
-function unsettledOf(outlook: Outlook): Unsettled[] {
-  const { homePlan, members, topology } = outlook;
+function unsettledOf(outlook: MoveContext): Unsettled[] {
+  const { targetPlacement, members, topology } = outlook;
   return topology.classes.flatMap(({ name, placements }) => {
-    const classHome = homePlan.get(name);
-    assert(classHome !== undefined, 'every class has a home');
+    const classTargets = targetPlacement.get(name);
+    assert(classTargets !== undefined, 'every class has a home');
     return placements.flatMap((placement, partition) => {
-      const home = classHome.replicas[partition] ?? [];
+      const home = classTargets.replicas[partition] ?? [];
       // Fast path: skip a partition that is already on its target replicas. Nearly all are, and this check runs twice
       // per second.
-      if (isAtRest(placement, home, outlook) && !isUnanimous(placement)) return [];
+      if (isAtRest(placement, home, outlook) && !needsUnanimousVote(placement)) return [];
       const actors = placement.replicas.map(({ actor }) => actor);
       const added = placement.replicas.find(({ counted }) => !counted)?.actor;
       const hosts = new Set(actors.map((actor) => members.get(actor)?.host));
       const hasSurplus = actors.length > Math.min(home.length, hosts.size);
-      const one = { at: { placementClass: name, partition }, placement, actors, classHome, home, added, hasSurplus };
+      const one = { at: { placementClass: name, partition }, placement, actors, classTargets, home, added, hasSurplus };
       return mayStep(one, outlook) ? [one] : [];
     });
   });
 }
 
-function isAtRest({ replicas }: Placement, home: readonly number[], { away }: Outlook): boolean {
+function isAtRest({ replicas }: Placement, home: readonly number[], { away }: MoveContext): boolean {
   return (
     replicas.length === home.length &&
     replicas.every(({ actor, counted }, place) => counted && actor === home[place] && !away.has(actor))
   );
 }
 
-function mayStep(one: Unsettled, outlook: Outlook): boolean {
+function mayStep(one: Unsettled, outlook: MoveContext): boolean {
   const { actors, home } = one;
   if (actors.some((actor) => outlook.dead.includes(actor)) || wantsSpare(one, outlook)) return true;
-  if (one.added !== undefined || isMisordered(one) || isUnanimous(one.placement)) return true;
+  if (one.added !== undefined || isMisordered(one) || needsUnanimousVote(one.placement)) return true;
   const going = actors.filter((actor) => !home.includes(actor));
   if (one.hasSurplus) return actors.length > home.length + 1 || !isShrinkPaused(one, outlook);
   const comes = (actor: number): boolean =>
@@ -216,9 +216,9 @@ function mayStep(one: Unsettled, outlook: Outlook): boolean {
  * For example, going from four replicas back to the configured three does not reduce the number of failures that the
  * partition tolerates.
  */
-function isShrinkPaused({ actors, classHome, home }: Unsettled, { isPaused, topology }: Outlook): boolean {
-  const copies = topology.classes.find((placed) => placed.homes === classHome.replicas)?.copies ?? 0;
-  return actors.length <= copies && actors.every((actor) => home.includes(actor) || isPaused(actor));
+function isShrinkPaused({ actors, classTargets, home }: Unsettled, { isPaused, topology }: MoveContext): boolean {
+  const replicaCount = topology.classes.find((placed) => placed.homes === classTargets.replicas)?.replicaCount ?? 0;
+  return actors.length <= replicaCount && actors.every((actor) => home.includes(actor) || isPaused(actor));
 }
 
 /**
@@ -226,9 +226,9 @@ function isShrinkPaused({ actors, classHome, home }: Unsettled, { isPaused, topo
  * - The node of a current replica has been down for a long time.
  * - A replica has to move off its node, but one of the partition's target nodes has been down for a long time.
  */
-function wantsSpare({ actors, classHome, home }: Unsettled, { away }: Outlook): boolean {
-  if (home.length < MIN_COPIES) return false;
-  const mustGo = actors.some((actor) => !classHome.nodeOf.has(actor));
+function wantsSpare({ actors, classTargets, home }: Unsettled, { away }: MoveContext): boolean {
+  if (home.length < MIN_REPLICAS_FOR_SPARE) return false;
+  const mustGo = actors.some((actor) => !classTargets.nodeOf.has(actor));
   return actors.some((actor) => away.has(actor)) || (mustGo && home.some((actor) => away.has(actor)));
 }
 
@@ -241,7 +241,7 @@ function isMisordered({ actors, home }: Unsettled): boolean {
   return isAtHome && actors.some((actor, place) => actor !== home[place]);
 }
 
-function isAt(a: PartitionAt, b: PartitionAt): boolean {
+function isAt(a: PartitionRef, b: PartitionRef): boolean {
   return a.partition === b.partition && a.placementClass === b.placementClass;
 }
 
@@ -250,7 +250,7 @@ function isAt(a: PartitionAt, b: PartitionAt): boolean {
  * This applies only to a partition with exactly two voting replicas. For safety, the surviving replica must already
  * have been a leader or follower under the current replica set.
  */
-function deadOfPair({ at, placement }: Unsettled, { dead }: Outlook, reports: Reports): number | undefined {
+function deadOfPair({ at, placement }: Unsettled, { dead }: MoveContext, reports: MemberReports): number | undefined {
   const counted = placement.replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
   const gone = counted.find((actor) => dead.includes(actor) && !reports.rooms.has(actor));
   const other = counted.find((actor) => actor !== gone);
@@ -259,7 +259,7 @@ function deadOfPair({ at, placement }: Unsettled, { dead }: Outlook, reports: Re
 }
 
 /** Returns the next step for a partition with a move in progress. */
-function goOn(one: Reported, outlook: Outlook, { rooms }: Reports): ReplicaEdit[] {
+function continueMove(one: Reported, outlook: MoveContext, { rooms }: MemberReports): ReplicaEdit[] {
   const { actors, added, at, home, caughtUp } = one;
   // Count a member as caught up only if it has also replied to the latest status poll. `rooms` has an entry for each
   // member that replied. The leader's report alone is not enough, because an idle leader does not notice that a
@@ -270,7 +270,7 @@ function goOn(one: Reported, outlook: Outlook, { rooms }: Reports): ReplicaEdit[
   if (added === undefined)
     return surplus !== undefined && (!isCaughtUp(surplus) || actors.every(isCaughtUp)) ? drop(surplus) : [];
   const isUnwanted =
-    surplus === undefined ? isAway(one, added, outlook) || !one.classHome.nodeOf.has(added) : added === surplus;
+    surplus === undefined ? isAway(one, added, outlook) || !one.classTargets.nodeOf.has(added) : added === surplus;
   if (isUnwanted || rooms.get(added) === 'none') return drop(added);
   if (!isCaughtUp(added) && outlook.flaws?.countsUnfilled !== true) return [];
   const order = [...home.filter((actor) => actors.includes(actor)), ...actors.filter((actor) => !home.includes(actor))];
@@ -289,42 +289,42 @@ function goOn(one: Reported, outlook: Outlook, { rooms }: Reports): ReplicaEdit[
  * 4. A replica on a member that is meant to hold the partition permanently, but only if no other choice leaves a better
  *    spread over failure domains.
  */
-function surplusOf(one: Reported, actors: readonly number[], outlook: Outlook): number {
-  const { classHome, home } = one;
+function surplusOf(one: Reported, actors: readonly number[], outlook: MoveContext): number {
+  const { classTargets, home } = one;
   const added = one.added ?? actors[one.actors.length];
   // Score each replica; the one with the highest score is dropped. If the newly added replica ties with an existing
   // one, the new one is dropped, because moving data to an equally good node would gain nothing.
   const rank = (actor: number): number =>
     (isAway(one, actor, outlook) ? 8 : 0) +
-    (classHome.nodeOf.has(actor) ? 0 : 4) +
+    (classTargets.nodeOf.has(actor) ? 0 : 4) +
     (home.includes(actor) ? 0 : 2) +
     (actor === added ? 1 : 0);
   const without = (gone: number): number =>
-    crowding(
-      classHome,
+    spreadPenalty(
+      classTargets,
       actors.flatMap((actor) => (actor === gone ? [] : (outlook.members.get(actor) ?? []))),
     );
-  const least = Math.min(...actors.filter((actor) => !home.includes(actor)).map(without));
-  return actors.toSorted((a, b) => rank(b) - rank(a)).find((actor) => without(actor) <= least) as number;
+  const min = Math.min(...actors.filter((actor) => !home.includes(actor)).map(without));
+  return actors.toSorted((a, b) => rank(b) - rank(a)).find((actor) => without(actor) <= min) as number;
 }
 
 /**
  * Whether a replica has been down long enough to be replaced. If its leader reports it as caught up, that overrides
  * this node's failure detector.
  */
-function isAway({ caughtUp }: Reported, actor: number, { away }: Outlook): boolean {
+function isAway({ caughtUp }: Reported, actor: number, { away }: MoveContext): boolean {
   return away.has(actor) && !caughtUp.includes(actor);
 }
 
 /** Picks the receiver of a new replica: a member of the target placement, or else the least loaded substitute node. */
 function receiverOf(
   one: Reported,
-  outlook: Outlook,
-  { rooms }: Reports,
+  outlook: MoveContext,
+  { rooms }: MemberReports,
   held: ReadonlyMap<number, number>,
 ): number | undefined {
   const { down, isPaused, members, steady, topology } = outlook;
-  const { actors, classHome, home } = one;
+  const { actors, classTargets, home } = one;
   const takes = (actor: number): boolean => {
     if (actors.includes(actor) || !steady.has(actor) || rooms.get(actor) !== 'enough' || isPaused(actor)) return false;
     if (actors.length < home.length && home.includes(actor)) return true;
@@ -340,7 +340,7 @@ function receiverOf(
   // hold only one replica of a partition, so the substitute would keep that member from getting its replica back.
   const hosts = new Set([...home, ...actors].map((actor) => members.get(actor)?.host));
   const load = ({ actor, weight }: Member): number => (held.get(actor) ?? 0) / weight;
-  const spares = classHome.domains.nodes.filter(({ host }) => !hosts.has(host));
+  const spares = classTargets.domains.nodes.filter(({ host }) => !hosts.has(host));
   return spares.sort((a, b) => load(a) - load(b)).find(({ actor }) => takes(actor))?.actor;
 }
 

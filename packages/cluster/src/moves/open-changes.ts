@@ -6,23 +6,26 @@
  * pending move is attributed to a change if it adds or removes a replica on a member that the change names.
  */
 import { LIMITS } from '../topology/limits.ts';
-import { isOpen, type MemberChange } from '../topology/member-change.ts';
+import { isUnfinished, type MemberChange } from '../topology/member-change.ts';
 import { type Member, memberNamed, type Topology } from '../topology/topology.ts';
 
 export function openChanges({ changes = [] }: Topology): MemberChange[] {
-  return changes.filter(isOpen);
+  return changes.filter(isUnfinished);
 }
 
 /**
  * Returns the ids of the members that the change is about, such as the one being added or removed; none for a
  * rebalance.
  */
-export function subjectsOf(topology: Topology, { node, replacement }: MemberChange): number[] {
+export function affectedMembersOf(topology: Topology, { node, replacement }: MemberChange): number[] {
   return [node, replacement].flatMap((name) => memberNamed(topology, name)?.actor ?? []);
 }
 
 /** Returns the member that must be removed before the change can end, if there is one. */
-export function leaverOf(topology: Topology, { kind, state, node, replacement }: MemberChange): Member | undefined {
+export function leavingMemberOf(
+  topology: Topology,
+  { kind, state, node, replacement }: MemberChange,
+): Member | undefined {
   const names = state === 'cancelling' ? { add: node, replace: replacement } : { remove: node, replace: node };
   const member = memberNamed(topology, (names as Partial<Record<typeof kind, string>>)[kind] ?? '');
   return member?.state === 'leaving' ? member : undefined;
@@ -32,13 +35,13 @@ export function leaverOf(topology: Topology, { kind, state, node, replacement }:
  * Returns the leaving members that are considered dead. These are the members that were already unreachable when their
  * removal or replacement was requested, and are still down.
  */
-export function deadLeavers(topology: Topology, down: ReadonlySet<number>): number[] {
+export function deadLeavingMembers(topology: Topology, down: ReadonlySet<number>): number[] {
   return openChanges(topology)
-    .flatMap((change) => (change.isDead ? (leaverOf(topology, change)?.actor ?? []) : []))
+    .flatMap((change) => (change.isDead ? (leavingMemberOf(topology, change)?.actor ?? []) : []))
     .filter((actor) => down.has(actor));
 }
 
-export interface Remainder {
+export interface RemainingMoves {
   /** The number of partitions that have not reached their target placement. */
   readonly partitions: number;
   /** The number of replicas that remain to be copied. */
@@ -52,9 +55,11 @@ export interface Remainder {
  * lacks replicas on members in `down`, or if another change is moving it. It is always counted if the move involves a
  * member that this change concerns.
  */
-export function remainderOf(topology: Topology, change: MemberChange, down: ReadonlySet<number>): Remainder {
-  const own = subjectsOf(topology, change);
-  const others = openChanges(topology).flatMap((other) => (other.id === change.id ? [] : subjectsOf(topology, other)));
+export function remainingMovesOf(topology: Topology, change: MemberChange, down: ReadonlySet<number>): RemainingMoves {
+  const own = affectedMembersOf(topology, change);
+  const others = openChanges(topology).flatMap((other) =>
+    other.id === change.id ? [] : affectedMembersOf(topology, other),
+  );
   const remainder = { partitions: 0, replicas: 0, receivers: new Set<number>() };
   for (const { homes = [], placements } of topology.classes) {
     for (const [partition, { replicas }] of placements.entries()) {
@@ -81,7 +86,7 @@ export function remainderOf(topology: Topology, change: MemberChange, down: Read
  * Appends a line to the membership change's log. If the log is full, its second line is dropped; the first line, which
  * records the request, is always kept.
  */
-export function logged(change: MemberChange, wallMs: number, text: string): MemberChange {
+export function withLogLine(change: MemberChange, wallMs: number, text: string): MemberChange {
   const log = [...change.log, { wallMs: Math.max(Math.floor(wallMs), 0), text: text.slice(0, LIMITS.changeBytes) }];
   return { ...change, log: log.length > LIMITS.changeLines ? log.toSpliced(1, 1) : log };
 }
@@ -90,9 +95,9 @@ export function logged(change: MemberChange, wallMs: number, text: string): Memb
  * Returns the topology's list of membership changes, with the entries in `updated` replacing their earlier versions.
  * The most recently finished changes stay in the list, so that their ids are not reused.
  */
-export function changesWith({ changes = [] }: Topology, updated: readonly MemberChange[]): MemberChange[] {
+export function withUpdatedChanges({ changes = [] }: Topology, updated: readonly MemberChange[]): MemberChange[] {
   const all = [...changes.filter(({ id }) => !updated.some((one) => one.id === id)), ...updated];
   all.sort((a, b) => a.id - b.id);
-  const forgotten = all.filter((change) => !isOpen(change)).slice(0, -LIMITS.endedChanges);
+  const forgotten = all.filter((change) => !isUnfinished(change)).slice(0, -LIMITS.endedChanges);
   return all.filter((change) => !forgotten.includes(change));
 }

@@ -4,20 +4,20 @@
  * `next-steps.ts` then moves the replicas, and `change-completion.ts` completes the change.
  */
 import type { PlanGoal } from '../placement/plan.ts';
-import { edited } from '../topology/edits.ts';
-import { checked } from '../topology/faults.ts';
+import { withNextEpoch } from '../topology/edits.ts';
+import { requireValidTopology } from '../topology/validation.ts';
 import { LIMITS } from '../topology/limits.ts';
-import { isOpen, type MemberChange } from '../topology/member-change.ts';
+import { isUnfinished, type MemberChange } from '../topology/member-change.ts';
 import {
-  aboutClass,
+  prefixWithClassName,
   type Member,
   memberNamed,
   type PlacedClass,
   type Topology,
   TopologyError,
 } from '../topology/topology.ts';
-import { plannedClasses, withHomePlan } from './home.ts';
-import { changesWith, leaverOf, logged, openChanges, remainderOf } from './open-changes.ts';
+import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
+import { withUpdatedChanges, leavingMemberOf, withLogLine, openChanges, remainingMovesOf } from './open-changes.ts';
 
 export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' | 'weight'> {
   readonly address: string;
@@ -46,7 +46,7 @@ export class ChangeRefusal extends TopologyError {
   }
 }
 
-export interface Asker {
+export interface RequestOrigin {
   /** The name of the member that received the request. */
   readonly by: string;
   readonly wallMs: number;
@@ -55,48 +55,55 @@ export interface Asker {
 }
 
 /** Returns the next topology, with the new change last in its list. `replicaBytes` is the average replica size. */
-export function startChange(last: Topology, request: ChangeRequest, asker: Asker, replicaBytes = 0): Topology {
-  const topology = withHomePlan(last);
-  const change = changeOf(topology, request, asker);
-  const next = replanned(topology, membersAfter(topology, request), goalOf(request));
-  requireCopies(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
-  if (change.isDead) requireOtherCopy(topology, change.node);
+export function startChange(last: Topology, request: ChangeRequest, origin: RequestOrigin, replicaBytes = 0): Topology {
+  const topology = withTargetPlacement(last);
+  const change = changeOf(topology, request, origin);
+  const next = replanned(topology, membersAfter(topology, request), planGoalOf(request));
+  requireReplicaCount(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
+  if (change.isDead) requireOtherReplica(topology, change.node);
   // A new membership change cancels earlier changes that concern the same node. An earlier change is kept if it also
   // removes a different member, as a replacement does, because cancelling it would leave that member in the ring.
   const superseded = openChanges(topology)
     .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
-    .filter((old) => (leaverOf(topology, old)?.id ?? change.node) === change.node)
-    .map((old) => logged({ ...old, state: 'cancelled' }, asker.wallMs, `superseded by change ${change.id}`));
-  const listed = { ...next, changes: changesWith(next, [...superseded, change]) };
-  const { replicas } = remainderOf(listed, change, new Set());
+    .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
+    .map((old) => withLogLine({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`));
+  const listed = { ...next, changes: withUpdatedChanges(next, [...superseded, change]) };
+  const { replicas } = remainingMovesOf(listed, change, new Set());
   const sized = { ...change, replicas, bytes: Math.round(replicas * replicaBytes) };
-  const line = `${requestText(change)}, asked at ${asker.by}: ${replicas} replicas to copy`;
-  return edited(listed, { changes: changesWith(listed, [logged(sized, asker.wallMs, line)]) });
+  const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy`;
+  return withNextEpoch(listed, { changes: withUpdatedChanges(listed, [withLogLine(sized, origin.wallMs, line)]) });
 }
 
 /**
  * Returns the planner's goal for a request. All requests minimize replica moves, except a rebalance, which by default
  * limits the number of nodes that each node shares partitions with.
  */
-export function goalOf(request: ChangeRequest): PlanGoal {
+export function planGoalOf(request: ChangeRequest): PlanGoal {
   return request.kind === 'rebalance' ? (request.goal ?? 'few-partners') : 'few-moves';
 }
 
 /** Pauses or resumes the moves of a change. Returns `undefined` if it is already in that state. */
-export function pauseChange(topology: Topology, id: number, isPaused: boolean, asker: Asker): Topology | undefined {
+export function pauseChange(
+  topology: Topology,
+  id: number,
+  isPaused: boolean,
+  origin: RequestOrigin,
+): Topology | undefined {
   const change = openChange(topology, id);
   if (change.state === 'cancelling') throw new ChangeRefusal('invalid', `change ${id} is being cancelled`);
   const state = isPaused ? 'paused' : 'running';
   if (change.state === state) return undefined;
-  const line = `${isPaused ? 'paused' : 'resumed'} via ${asker.by}`;
-  return edited(topology, { changes: changesWith(topology, [logged({ ...change, state }, asker.wallMs, line)]) });
+  const line = `${isPaused ? 'paused' : 'resumed'} via ${origin.by}`;
+  return withNextEpoch(topology, {
+    changes: withUpdatedChanges(topology, [withLogLine({ ...change, state }, origin.wallMs, line)]),
+  });
 }
 
 /**
  * Cancels a membership change by restoring the members' former states and weights, which makes the replicas move back.
  * Returns `undefined` if the change is already cancelled.
  */
-export function cancelChange(topology: Topology, id: number, asker: Asker): Topology | undefined {
+export function cancelChange(topology: Topology, id: number, origin: RequestOrigin): Topology | undefined {
   const state = topology.changes?.find((one) => one.id === id)?.state;
   if (state === 'cancelling' || state === 'cancelled') return undefined;
   const change = openChange(topology, id);
@@ -109,24 +116,30 @@ export function cancelChange(topology: Topology, id: number, asker: Asker): Topo
   // replicas per partition. Such a shortage is not allowed if there is a later change other than an `add`, because the
   // later change may rely on the removed member.
   const isCountedOn = topology.changes?.some((later) => later.id > id && later.kind !== 'add') === true;
-  requireCopies(topology, next, !isCountedOn);
-  const isDead = asker.silent.includes(joiner);
-  if (isDead) requireOtherCopy(topology, joiner);
+  requireReplicaCount(topology, next, !isCountedOn);
+  const isDead = origin.silent.includes(joiner);
+  if (isDead) requireOtherReplica(topology, joiner);
   const cancelling = { ...change, state: 'cancelling', isDead } as const;
-  const { replicas } = remainderOf({ ...next, changes: changesWith(next, [cancelling]) }, cancelling, new Set());
+  const { replicas } = remainingMovesOf(
+    { ...next, changes: withUpdatedChanges(next, [cancelling]) },
+    cancelling,
+    new Set(),
+  );
   const bytes = Math.round((replicas * change.bytes) / Math.max(change.replicas, 1));
-  const line = `cancelled via ${asker.by}: ${replicas} replicas to copy back`;
-  return edited(next, { changes: changesWith(next, [logged({ ...cancelling, replicas, bytes }, asker.wallMs, line)]) });
+  const line = `cancelled via ${origin.by}: ${replicas} replicas to copy back`;
+  return withNextEpoch(next, {
+    changes: withUpdatedChanges(next, [withLogLine({ ...cancelling, replicas, bytes }, origin.wallMs, line)]),
+  });
 }
 
 function openChange({ changes = [] }: Topology, id: number): MemberChange {
   const change = changes.find((one) => one.id === id);
   if (change === undefined) throw new ChangeRefusal('unknown', `there is no membership change ${id}`);
-  if (!isOpen(change)) throw new ChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
+  if (!isUnfinished(change)) throw new ChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
   return change;
 }
 
-function changeOf(topology: Topology, request: ChangeRequest, { by, silent }: Asker): MemberChange {
+function changeOf(topology: Topology, request: ChangeRequest, { by, silent }: RequestOrigin): MemberChange {
   const { kind } = request;
   const node = kind === 'rebalance' ? '' : kind === 'add' ? request.node.id : request.node;
   return {
@@ -136,7 +149,7 @@ function changeOf(topology: Topology, request: ChangeRequest, { by, silent }: As
     node,
     replacement: kind === 'replace' ? request.by.id : '',
     weight: kind === 'weight' ? request.weight : 0,
-    formerWeight: kind === 'weight' ? named(topology, node).weight : 0,
+    formerWeight: kind === 'weight' ? requireMember(topology, node).weight : 0,
     isDead: (kind === 'remove' || kind === 'replace') && silent.includes(node),
     replicas: 0,
     bytes: 0,
@@ -161,7 +174,7 @@ function membersAfter(topology: Topology, request: ChangeRequest): Members {
     case 'replace':
       return joined({ ...topology, members: changed(topology, request.node, { state: 'leaving' }) }, request.by);
     case 'weight':
-      if (named(topology, request.node).state === 'leaving') {
+      if (requireMember(topology, request.node).state === 'leaving') {
         throw new ChangeRefusal('invalid', `${request.node} is leaving: cancel that change first`);
       }
       return { members: changed(topology, request.node, { weight: request.weight }) };
@@ -173,7 +186,7 @@ function membersAfter(topology: Topology, request: ChangeRequest): Members {
 function membersBefore(topology: Topology, change: MemberChange, joiner: string): readonly Member[] {
   const { kind, node, formerWeight } = change;
   if (kind === 'weight') return changed(topology, node, { weight: formerWeight });
-  if (kind !== 'add' && leaverOf(topology, change) === undefined) {
+  if (kind !== 'add' && leavingMemberOf(topology, change) === undefined) {
     throw new ChangeRefusal('invalid', `${node} has already left: add it again, with an empty directory`);
   }
   return topology.members.map((member) => {
@@ -196,11 +209,11 @@ function joined(topology: Topology, { id, host, rack, dc, weight, address }: Joi
 }
 
 function changed(topology: Topology, name: string, change: Partial<Member>): Member[] {
-  const member = named(topology, name);
+  const member = requireMember(topology, name);
   return topology.members.map((one) => (one === member ? { ...one, ...change } : one));
 }
 
-export function named(topology: Topology, name: string): Member {
+export function requireMember(topology: Topology, name: string): Member {
   const member = memberNamed(topology, name);
   if (member !== undefined) return member;
   const names = topology.members.map(({ id }) => id);
@@ -209,11 +222,11 @@ export function named(topology: Topology, name: string): Member {
 
 function replanned(topology: Topology, members: Members, goal: PlanGoal): Topology {
   // Validate the new member list before planning, because the replica planner assumes that it is valid.
-  const next = checked({ ...topology, ...members });
+  const next = requireValidTopology({ ...topology, ...members });
   if (!next.members.some(({ state, weight }) => state === 'active' && weight > 0)) {
     throw new ChangeRefusal('copies', 'no member would be left to hold the data: add a node first');
   }
-  return { ...next, classes: plannedClasses(next, goal) };
+  return { ...next, classes: planTargetReplicas(next, goal) };
 }
 
 /**
@@ -236,16 +249,16 @@ function keptInPlace({ classes, members }: Topology): PlacedClass[] {
   });
 }
 
-function requireCopies(last: Topology, next: Topology, allowsFewer: boolean): void {
-  for (const [at, { name, copiesByDc, homes }] of next.classes.entries()) {
+function requireReplicaCount(last: Topology, next: Topology, allowsFewer: boolean): void {
+  for (const [at, { name, replicaCountByDc, homes }] of next.classes.entries()) {
     const [before = [], after = []] = [last.classes[at]?.homes?.[0], homes?.[0]];
     if (after.length >= before.length || (allowsFewer && after.length > 0)) continue;
     const inDc = (home: readonly number[], dc: string): number =>
       next.members.filter((member) => member.dc === dc && home.includes(member.actor)).length;
-    const short = copiesByDc.find(({ dc }) => inDc(after, dc) < inDc(before, dc))?.dc;
+    const short = replicaCountByDc.find(({ dc }) => inDc(after, dc) < inDc(before, dc))?.dc;
     throw new ChangeRefusal(
       'copies',
-      aboutClass(
+      prefixWithClassName(
         name,
         `each partition would have only ${after.length} of its ${before.length} replicas: add a node on another host${short === undefined ? '' : ` in ${short}`} first${after.length > 0 ? ', or accept fewer replicas with torc remove --fewer-copies' : ''}`,
       ),
@@ -253,8 +266,8 @@ function requireCopies(last: Topology, next: Topology, allowsFewer: boolean): vo
   }
 }
 
-function requireOtherCopy(topology: Topology, dead: string): void {
-  const { actor } = named(topology, dead);
+function requireOtherReplica(topology: Topology, dead: string): void {
+  const { actor } = requireMember(topology, dead);
   const { length } = topology.classes
     .flatMap(({ placements }) => placements)
     .filter(({ replicas }) => replicas.length > 0 && replicas.every((one) => one.actor === actor || !one.counted));

@@ -1,11 +1,11 @@
 /** Creates and places the partitions of unsharded databases. */
-import { editsOf, replicasAt } from '../placement/moves.ts';
+import { replicaEditsOf, plannedReplicasOf } from '../placement/moves.ts';
 import { type ClassPlan, planReplicas } from '../placement/plan.ts';
 import { hasUnshardedClass } from '../topology/database-layout.ts';
 import { putClass } from '../topology/edits.ts';
 import { changeReplicas } from '../topology/replica-edits.ts';
 import { type Topology, TopologyError, UNSHARDED_CLASS, UNSHARDED_FORMAT } from '../topology/topology.ts';
-import { withHomePlan } from './home.ts';
+import { withTargetPlacement } from './target-placement.ts';
 
 /**
  * Upgrades a topology so that it has a partition for each database that may become unsharded. These partitions get the
@@ -19,14 +19,14 @@ export function withUnshardedClass(topology: Topology): Topology {
   // Partition numbers contain the index of their class in the sorted list, and must not change in a running ring.
   if (classes.some(({ name }) => name > UNSHARDED_CLASS))
     throw new TopologyError('unsharded databases cannot be added to this ring: its partitions would be renumbered');
-  const upgraded = { ...withHomePlan(topology), formatNumber: Math.max(formatNumber, UNSHARDED_FORMAT) };
+  const upgraded = { ...withTargetPlacement(topology), formatNumber: Math.max(formatNumber, UNSHARDED_FORMAT) };
   const unplaced = putClass(upgraded, { ...settings, name: UNSHARDED_CLASS });
   const plan = planReplicas({ ...unplaced, classes: unplaced.classes.slice(-1) });
   const [planned] = plan.classes as [ClassPlan];
   const withHomes = unplaced.classes.map((one) =>
     one.name === UNSHARDED_CLASS
-      ? { ...one, homes: one.placements.map((_, index) => replicasAt(planned, index)) }
+      ? { ...one, homes: one.placements.map((_, index) => plannedReplicasOf(planned, index)) }
       : one,
   );
-  return { ...changeReplicas({ ...unplaced, classes: withHomes }, editsOf(unplaced, plan)), epoch };
+  return { ...changeReplicas({ ...unplaced, classes: withHomes }, replicaEditsOf(unplaced, plan)), epoch };
 }

@@ -11,7 +11,7 @@ import type { Member, Topology } from '../topology/topology.ts';
  * voter; one that is down remains a voter only if there is no replacement. The current voters are kept if no majority
  * of the new ones would be up.
  */
-export function votersFor(topology: Topology, up: ReadonlySet<number>): readonly number[] {
+export function chooseVoters(topology: Topology, up: ReadonlySet<number>): readonly number[] {
   const { voters } = topology;
   const left = membersInService(topology).filter(
     ({ actor, state }) => state === 'active' && (up.has(actor) || voters.includes(actor)),

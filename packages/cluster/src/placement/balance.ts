@@ -13,36 +13,39 @@
  */
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
-import { ChainSearch } from './chain.ts';
-import { NOBODY, type Grid } from './grid.ts';
-import { leastOf, mostOf } from './shares.ts';
+import { ExchangeChainSearch } from './exchange-chain-search.ts';
+import { UNASSIGNED, type PlacementGrid } from './grid.ts';
+import { roundShareDown, roundShareUp } from './shares.ts';
 
 /** Maximum number of underloaded nodes to try for one partition before going on to the next partition. */
-const MAX_ASKED = 64;
+const MAX_RECEIVERS_TRIED = 64;
 
 /**
  * Work limit for the search for unnecessary replica moves, as a number of candidate reassignments to examine. It
  * amounts to a few tenths of a second, and applies separately to each group of databases with the same replication
  * settings.
  */
-const MAX_LOOKS = 2_000_000;
+const MAX_EXAMINED = 2_000_000;
 
 /**
  * Moves replicas until each node holds its target number. Every partition must already have all of its replicas.
  * `shares` holds each node's ideal, fractional number of replicas, and `seeds` its tie-breaking value.
  */
-export function balanceReplicas(grid: Grid, shares: Float64Array, seeds: Uint32Array): void {
-  const search = new ChainSearch(grid);
+export function balanceReplicas(grid: PlacementGrid, shares: Float64Array, seeds: Uint32Array): void {
+  const search = new ExchangeChainSearch(grid);
   const lacks = (node: number): boolean => surplusOf(grid, node) < 0;
   for (let node = 0; node < grid.load.length; node += 1) {
-    while (surplusOf(grid, node) > 0 && search.looks < MAX_LOOKS && search.pass(node, true, lacks));
+    while (surplusOf(grid, node) > 0 && search.examinedCount < MAX_EXAMINED && search.shiftReplica(node, true, lacks));
   }
   giveDirectly(grid, seeds);
   for (let node = 0; node < grid.load.length; node += 1) {
     while (surplusOf(grid, node) > 0)
-      assert(search.pass(node, false, lacks), `placement: no node can take the surplus replicas of node ${node}`);
+      assert(
+        search.shiftReplica(node, false, lacks),
+        `placement: no node can take the surplus replicas of node ${node}`,
+      );
   }
-  takeBack(grid, shares, search);
+  undoNeedlessMoves(grid, shares, search);
 }
 
 /**
@@ -50,21 +53,22 @@ export function balanceReplicas(grid: Grid, shares: Float64Array, seeds: Uint32A
  * replica if it gives up another one instead, in a way that causes no additional data transfer. The other replica must
  * go to B, or to a node that holds fewer replicas than its fair share, rounded up. Each such exchange saves one move.
  */
-function takeBack(grid: Grid, shares: Float64Array, search: ChainSearch): void {
+function undoNeedlessMoves(grid: PlacementGrid, shares: Float64Array, search: ExchangeChainSearch): void {
   const { load, before, replicas, width } = grid;
-  const limit = search.looks + MAX_LOOKS;
+  const limit = search.examinedCount + MAX_EXAMINED;
   let spare = movesToSpare(grid, shares);
-  for (let partition = 0; spare > 0 && partition < grid.partitions && search.looks < limit; partition += 1) {
+  for (let partition = 0; spare > 0 && partition < grid.partitions && search.examinedCount < limit; partition += 1) {
     for (const old of before[partition] as Int32Array) {
       for (let at = partition * width; at < (partition + 1) * width; at += 1) {
         const now = replicas[at] as number;
-        if (old === NOBODY || grid.heldBefore(partition, now) || !grid.maySwap(partition, now, old)) continue;
+        if (old === UNASSIGNED || grid.heldBefore(partition, now) || !grid.maySwap(partition, now, old)) continue;
         grid.swap(partition, now, old);
-        const mayLack = (load[now] as number) >= leastOf(shares[now] as number);
+        const mayLack = (load[now] as number) >= roundShareDown(shares[now] as number);
         const isTaker = (node: number): boolean =>
-          node === now || (mayLack && (load[node] as number) < mostOf(shares[node] as number));
+          node === now || (mayLack && (load[node] as number) < roundShareUp(shares[node] as number));
         const isDone =
-          (mayLack && (load[old] as number) <= mostOf(shares[old] as number)) || search.pass(old, true, isTaker);
+          (mayLack && (load[old] as number) <= roundShareUp(shares[old] as number)) ||
+          search.shiftReplica(old, true, isTaker);
         if (isDone) spare -= 1;
         else grid.swap(partition, old, now);
         break;
@@ -78,7 +82,7 @@ function takeBack(grid: Grid, shares: Float64Array, search: ChainSearch): void {
  * number of moves to balance the nodes and replace lost replicas. The result is the number of planned moves beyond that
  * minimum.
  */
-function movesToSpare({ before, replicas, width, partitions }: Grid, shares: Float64Array): number {
+function movesToSpare({ before, replicas, width, partitions }: PlacementGrid, shares: Float64Array): number {
   const held = new Int32Array(shares.length);
   let moved = 0;
   let lost = 0;
@@ -86,7 +90,7 @@ function movesToSpare({ before, replicas, width, partitions }: Grid, shares: Flo
     const row = before[partition] as Int32Array;
     let left = width;
     for (const node of row) {
-      if (node === NOBODY) continue;
+      if (node === UNASSIGNED) continue;
       held[node] = (held[node] as number) + 1;
       left -= 1;
     }
@@ -95,11 +99,11 @@ function movesToSpare({ before, replicas, width, partitions }: Grid, shares: Flo
       if (!row.includes(replicas[at] as number)) moved += 1;
   }
   let lacking = 0;
-  for (const [node, share] of shares.entries()) lacking += Math.max(0, leastOf(share) - (held[node] as number));
+  for (const [node, share] of shares.entries()) lacking += Math.max(0, roundShareDown(share) - (held[node] as number));
   return moved - Math.max(lacking, lost);
 }
 
-function surplusOf({ load, quotas }: Grid, node: number): number {
+function surplusOf({ load, quotas }: PlacementGrid, node: number): number {
   return (load[node] as number) - (quotas[node] as number);
 }
 
@@ -107,7 +111,7 @@ function surplusOf({ load, quotas }: Grid, node: number): number {
  * Moves replicas from overloaded nodes directly to underloaded ones. Receivers are taken in round-robin order, so that
  * one node's excess replicas go to many different nodes.
  */
-function giveDirectly(grid: Grid, seeds: Uint32Array): void {
+function giveDirectly(grid: PlacementGrid, seeds: Uint32Array): void {
   const { domains, load, held } = grid;
   let takers = domains.nodes.flatMap((_, node) => (surplusOf(grid, node) < 0 ? [node] : []));
   takers.sort((a, b) => (seeds[a] as number) - (seeds[b] as number));
@@ -116,7 +120,7 @@ function giveDirectly(grid: Grid, seeds: Uint32Array): void {
     if (surplusOf(grid, node) <= 0) continue;
     for (const partition of givingOrder(grid, node, seeds, [...(held[node] as number[])])) {
       if (takers.length === 0 || surplusOf(grid, node) <= 0) break;
-      const asked = Math.min(takers.length, MAX_ASKED);
+      const asked = Math.min(takers.length, MAX_RECEIVERS_TRIED);
       for (let n = 0; n < asked; n += 1) {
         const taker = takers[(turn + n) % takers.length] as number;
         if (!grid.maySwap(partition, node, taker)) continue;
@@ -130,7 +134,7 @@ function giveDirectly(grid: Grid, seeds: Uint32Array): void {
 }
 
 /** Orders the partitions that a node gives away: newly assigned ones first, then the rest in pseudo-random order. */
-function givingOrder(grid: Grid, node: number, seeds: Uint32Array, partitions: number[]): number[] {
+function givingOrder(grid: PlacementGrid, node: number, seeds: Uint32Array, partitions: number[]): number[] {
   const seed = seeds[node] as number;
   const rank = new Map(
     partitions.map((partition) => [

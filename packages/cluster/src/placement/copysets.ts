@@ -21,8 +21,8 @@
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
 import { seedOf } from '../ring/vnodes.ts';
-import type { Domain } from './domains.ts';
-import { Grid, NOBODY } from './grid.ts';
+import type { FailureDomain } from './failure-domains.ts';
+import { PlacementGrid, UNASSIGNED } from './grid.ts';
 
 /**
  * The number of independent node orderings that the layout uses. With only one, a node could share all its partitions
@@ -69,7 +69,7 @@ export function partnerCounts(rows: Iterable<Iterable<number>>): ReadonlyMap<num
  * The placement is rearranged only if some node has more partners than `partnerLimit` allows, and would get fewer.
  * Otherwise `balanced` is returned unchanged.
  */
-export function withFewPartners(balanced: Grid): Grid {
+export function regroupIntoCopysets(balanced: PlacementGrid): PlacementGrid {
   const { domains, partitions, width, before, load } = balanced;
   if (partitions < LAYERS) return balanced;
   const copysets = Array.from({ length: LAYERS }, (_, layer) => copysetsOf(balanced, layer)).flat();
@@ -77,7 +77,7 @@ export function withFewPartners(balanced: Grid): Grid {
   const present = partnerCounts(before.map((_, at) => balanced.replicas.subarray(at * width, (at + 1) * width)));
   if ([...present].every(([node, count]) => count <= Math.max(partnerLimit(width), inLayout.get(node) ?? 0)))
     return balanced;
-  const grid = new Grid(domains, before, load);
+  const grid = new PlacementGrid(domains, before, load);
   assignPartitions(grid, copysets);
   assert(
     grid.load.every((count, node) => count === load[node]),
@@ -86,7 +86,7 @@ export function withFewPartners(balanced: Grid): Grid {
   return grid;
 }
 
-function copysetsOf({ domains, partitions, width, load }: Grid, layer: number): readonly Copyset[] {
+function copysetsOf({ domains, partitions, width, load }: PlacementGrid, layer: number): readonly Copyset[] {
   const quotas = layerQuotas(load, layer);
   const line = shuffledNodes(domains.root, layer).flatMap((node) =>
     Array.from({ length: quotas[node] as number }, () => node),
@@ -121,7 +121,7 @@ function layerQuotas(quotas: Int32Array, layer: number): Int32Array {
  * Returns a failure domain's nodes in a pseudo-random order that keeps each subdomain together. The order comes from
  * hashes of the domains' names, so it does not depend on the replication settings and is stable when members change.
  */
-function shuffledNodes({ level, children, first, end }: Domain, layer: number): number[] {
+function shuffledNodes({ level, children, first, end }: FailureDomain, layer: number): number[] {
   const rank = (name: string): number => mix32(seedOf(name) + layer);
   if (level === 'host') return Array.from({ length: end - first }, (_, index) => first + index);
   return children.toSorted((a, b) => rank(a.name) - rank(b.name)).flatMap((child) => shuffledNodes(child, layer));
@@ -131,7 +131,7 @@ function shuffledNodes({ level, children, first, end }: Domain, layer: number): 
  * Assigns each partition to a copyset (a set of nodes), greedily minimizing data movement. Partitions that can keep all
  * their current replicas go first, then those that can keep all but one, and so on.
  */
-function assignPartitions(grid: Grid, copysets: readonly Copyset[]): void {
+function assignPartitions(grid: PlacementGrid, copysets: readonly Copyset[]): void {
   const byNode = grid.domains.nodes.map((): Copyset[] => []);
   for (const copyset of copysets) for (const node of copyset.nodes) byNode[node]?.push(copyset);
   let waiting = [...grid.before.keys()];
@@ -166,10 +166,10 @@ function roomiestKeeping(kept: number, former: Int32Array, byNode: readonly Copy
  * Assigns the partition to the copyset's nodes. A node that was already a replica keeps its rank in the preference
  * order.
  */
-function assign(grid: Grid, partition: number, copyset: Copyset): void {
+function assign(grid: PlacementGrid, partition: number, copyset: Copyset): void {
   const former = (grid.before[partition] as Int32Array).subarray(0, grid.width);
   for (const node of copyset.nodes) if (former.includes(node)) grid.put(partition, former.indexOf(node), node);
   for (const node of copyset.nodes)
-    if (!former.includes(node)) grid.put(partition, grid.placeOf(partition, NOBODY), node);
+    if (!former.includes(node)) grid.put(partition, grid.placeOf(partition, UNASSIGNED), node);
   copyset.room -= 1;
 }

@@ -7,8 +7,8 @@
  */
 import { assert } from '@torc/base/assert';
 import { ringOfVnodes } from '../ring/vnodes.ts';
-import { Column } from './column.ts';
-import { NOBODY, type Grid } from './grid.ts';
+import { ReplicaSetBuilder } from './replica-set-builder.ts';
+import { UNASSIGNED, type PlacementGrid } from './grid.ts';
 
 /**
  * Maximum number of virtual nodes to examine when looking for a node to hold one replica. If none of them fits, any
@@ -20,23 +20,23 @@ const MAX_LOOK_AHEAD = 512;
  * Assigns a node to every replica that has none. Afterwards each partition has all its replicas, but a node may hold
  * more or fewer replicas than its target number. `seeds` holds a pseudo-random seed for each node.
  */
-export function fillReplicas(grid: Grid, seeds: Uint32Array): void {
-  const column = new Column(grid.domains);
-  keepReplicas(grid, column);
+export function assignMissingReplicas(grid: PlacementGrid, seeds: Uint32Array): void {
+  const builder = new ReplicaSetBuilder(grid.domains);
+  keepReplicas(grid, builder);
   const lacking = grid.load.map((load, node) => Math.max(0, (grid.quotas[node] as number) - load));
   const walk = new Walk(ringOfVnodes(lacking, seeds));
   const open: number[] = [];
   for (let partition = 0; partition < grid.partitions; partition += 1) {
-    column.clear();
+    builder.clear();
     open.length = 0;
     for (let place = 0; place < grid.width; place += 1) {
       const node = grid.replicas[partition * grid.width + place] as number;
-      if (node === NOBODY) open.push(place);
-      else column.add(node);
+      if (node === UNASSIGNED) open.push(place);
+      else builder.add(node);
     }
     for (const place of open) {
-      const node = walk.next(column) ?? anybody(grid, column, partition);
-      column.add(node);
+      const node = walk.next(builder) ?? anyEligibleNode(grid, builder, partition);
+      builder.add(node);
       grid.put(partition, place, node);
     }
   }
@@ -46,20 +46,20 @@ export function fillReplicas(grid: Grid, seeds: Uint32Array): void {
  * Keeps every existing replica that the failure domains' limits allow. If a partition has to lose a replica, it loses
  * the one on the most overloaded node.
  */
-function keepReplicas(grid: Grid, column: Column): void {
+function keepReplicas(grid: PlacementGrid, builder: ReplicaSetBuilder): void {
   const { before, quotas, width } = grid;
   const now = new Int32Array(quotas.length);
   for (const replicas of before)
-    for (const node of replicas) if (node !== NOBODY) now[node] = (now[node] as number) + 1;
+    for (const node of replicas) if (node !== UNASSIGNED) now[node] = (now[node] as number) + 1;
   const surplus = (node: number): number => (now[node] as number) - (quotas[node] as number);
   for (let partition = 0; partition < grid.partitions; partition += 1) {
     const replicas = before[partition] as Int32Array;
-    column.clear();
+    builder.clear();
     const stays: number[] = [];
-    const bySurplus = [...replicas].filter((node) => node !== NOBODY).sort((a, b) => surplus(a) - surplus(b));
+    const bySurplus = [...replicas].filter((node) => node !== UNASSIGNED).sort((a, b) => surplus(a) - surplus(b));
     for (const node of bySurplus) {
-      if (column.canAdd(node)) {
-        column.add(node);
+      if (builder.canAdd(node)) {
+        builder.add(node);
         stays.push(node);
       } else now[node] = (now[node] as number) - 1;
     }
@@ -71,14 +71,20 @@ function keepReplicas(grid: Grid, column: Column): void {
  * Assigns the replicas that stay on their nodes, each at its former rank in the preference order. If the replica count
  * has shrunk and that rank no longer exists, the replica takes the first free rank.
  */
-function placeKept(grid: Grid, partition: number, replicas: Int32Array, stays: readonly number[], width: number): void {
+function placeKept(
+  grid: PlacementGrid,
+  partition: number,
+  replicas: Int32Array,
+  stays: readonly number[],
+  width: number,
+): void {
   const late: number[] = [];
   for (const [place, node] of replicas.entries()) {
-    if (node === NOBODY || !stays.includes(node)) continue;
+    if (node === UNASSIGNED || !stays.includes(node)) continue;
     if (place < width) grid.put(partition, place, node);
     else late.push(node);
   }
-  for (const node of late) grid.put(partition, grid.placeOf(partition, NOBODY), node);
+  for (const node of late) grid.put(partition, grid.placeOf(partition, UNASSIGNED), node);
 }
 
 class Walk {
@@ -96,13 +102,13 @@ class Walk {
    * Finds the next unused virtual node on the ring whose physical node may hold a replica of this partition. Marks the
    * virtual node as used, and returns the physical node.
    */
-  next(column: Column): number | undefined {
+  next(builder: ReplicaSetBuilder): number | undefined {
     while (this.#start < this.#vnodes.length && this.#isTaken[this.#start] === 1) this.#start += 1;
     const end = Math.min(this.#vnodes.length, this.#start + MAX_LOOK_AHEAD);
     for (let at = this.#start; at < end; at += 1) {
       if (this.#isTaken[at] === 1) continue;
       const node = this.#vnodes[at] as number;
-      if (!column.canAdd(node)) continue;
+      if (!builder.canAdd(node)) continue;
       this.#isTaken[at] = 1;
       return node;
     }
@@ -114,16 +120,20 @@ class Walk {
  * Picks a node that may take a replica of the partition. It prefers one that held the partition before, and otherwise
  * takes the node furthest below its target number of replicas.
  */
-function anybody({ before, quotas, load }: Grid, column: Column, partition: number): number {
-  for (const node of before[partition] as Int32Array) if (node !== NOBODY && column.canAdd(node)) return node;
-  let best = NOBODY;
-  let most = -Infinity;
+function anyEligibleNode(
+  { before, quotas, load }: PlacementGrid,
+  builder: ReplicaSetBuilder,
+  partition: number,
+): number {
+  for (const node of before[partition] as Int32Array) if (node !== UNASSIGNED && builder.canAdd(node)) return node;
+  let best = UNASSIGNED;
+  let max = -Infinity;
   for (let node = 0; node < quotas.length; node += 1) {
     const lacks = (quotas[node] as number) - (load[node] as number);
-    if (lacks <= most || !column.canAdd(node)) continue;
+    if (lacks <= max || !builder.canAdd(node)) continue;
     best = node;
-    most = lacks;
+    max = lacks;
   }
-  assert(best !== NOBODY, `placement: partition ${partition} cannot be completed`);
+  assert(best !== UNASSIGNED, `placement: partition ${partition} cannot be completed`);
   return best;
 }

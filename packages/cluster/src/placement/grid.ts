@@ -3,13 +3,13 @@
  * partition's planned and former replicas, and each node's partitions. Nodes are identified by their index in the tree
  * of failure domains.
  */
-import type { Domains } from './domains.ts';
+import type { FailureDomainTree } from './failure-domains.ts';
 
 /** Marks a replica that is not assigned to any node. */
-export const NOBODY = -1;
+export const UNASSIGNED = -1;
 
-export class Grid {
-  readonly domains: Domains;
+export class PlacementGrid {
+  readonly domains: FailureDomainTree;
   readonly partitions: number;
   /** The number of replicas per partition. */
   readonly width: number;
@@ -20,7 +20,7 @@ export class Grid {
   readonly replicas: Int32Array;
   /**
    * Each partition's replicas before planning, in preference order. A node that may no longer hold replicas appears as
-   * `NOBODY`.
+   * `UNASSIGNED`.
    */
   readonly before: readonly Int32Array[];
   /** The number of replicas that the plan currently assigns to each node, by node index. */
@@ -29,13 +29,13 @@ export class Grid {
   readonly held: number[][];
   readonly quotas: Int32Array;
 
-  constructor(domains: Domains, before: readonly Int32Array[], quotas: Int32Array) {
+  constructor(domains: FailureDomainTree, before: readonly Int32Array[], quotas: Int32Array) {
     this.domains = domains;
     this.partitions = before.length;
     this.width = domains.replicas;
     this.before = before;
     this.quotas = quotas;
-    this.replicas = new Int32Array(this.partitions * this.width).fill(NOBODY);
+    this.replicas = new Int32Array(this.partitions * this.width).fill(UNASSIGNED);
     this.load = new Int32Array(domains.nodes.length);
     this.held = domains.nodes.map(() => []);
   }

@@ -8,12 +8,12 @@ import type { ClassPlan, Plan } from './plan.ts';
  * edit with a `to` field represents copying one replica to that node. Within a partition, the nodes that lose a replica
  * are paired with those that gain one, in preference order.
  */
-export function editsOf(topology: Topology, plan: Plan): readonly ReplicaEdit[] {
+export function replicaEditsOf(topology: Topology, plan: Plan): readonly ReplicaEdit[] {
   const edits: ReplicaEdit[] = [];
   for (const planned of plan.classes) {
     for (const [partition, { replicas }] of classOf(topology, planned.name).placements.entries()) {
       const at = { placementClass: planned.name, partition };
-      const wanted = replicasAt(planned, partition);
+      const wanted = plannedReplicasOf(planned, partition);
       const arriving = wanted.filter((actor) => !replicas.some((replica) => replica.actor === actor));
       const order: number[] = [];
       for (const { actor: from } of replicas) {
@@ -31,6 +31,6 @@ export function editsOf(topology: Topology, plan: Plan): readonly ReplicaEdit[] 
 }
 
 /** Returns the planned replicas of one partition, as node ids in preference order. */
-export function replicasAt({ replicas, width }: ClassPlan, partition: number): readonly number[] {
+export function plannedReplicasOf({ replicas, width }: ClassPlan, partition: number): readonly number[] {
   return [...replicas.subarray(partition * width, (partition + 1) * width)];
 }

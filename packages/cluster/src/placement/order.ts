@@ -11,29 +11,29 @@
  * already valid are kept.
  */
 import { assert } from '@torc/base/assert';
-import { NOBODY, type Grid } from './grid.ts';
+import { UNASSIGNED, type PlacementGrid } from './grid.ts';
 
-export function orderReplicas(grid: Grid): void {
-  for (let place = 0; place + 1 < grid.width; place += 1) new PlaceOrder(grid, place).balance();
+export function orderReplicas(grid: PlacementGrid): void {
+  for (let place = 0; place + 1 < grid.width; place += 1) new RankBalancer(grid, place).balance();
 }
 
-class PlaceOrder {
-  readonly #grid: Grid;
+class RankBalancer {
+  readonly #grid: PlacementGrid;
   readonly #place: number;
   /** For each node, the partitions whose ordered list of replicas has that node at index `#place`. */
-  readonly #having: number[][];
-  readonly #least: Int32Array;
-  readonly #most: Int32Array;
+  readonly #partitionsByNode: number[][];
+  readonly #min: Int32Array;
+  readonly #max: Int32Array;
   readonly #seen: Int32Array;
   #searches = 0;
   readonly #giver: Int32Array;
   readonly #given: Int32Array;
 
-  constructor(grid: Grid, place: number) {
+  constructor(grid: PlacementGrid, place: number) {
     const nodes = grid.load.length;
     this.#grid = grid;
     this.#place = place;
-    this.#having = Array.from({ length: nodes }, () => []);
+    this.#partitionsByNode = Array.from({ length: nodes }, () => []);
     this.#seen = new Int32Array(nodes);
     this.#giver = new Int32Array(nodes);
     this.#given = new Int32Array(nodes);
@@ -41,36 +41,36 @@ class PlaceOrder {
     const { replicas, width } = grid;
     for (let at = 0; at < replicas.length; at += 1)
       if (at % width >= place) candidates[replicas[at] as number] = (candidates[replicas[at] as number] as number) + 1;
-    this.#least = candidates.map((count) => Math.floor(count / (width - place)));
-    this.#most = candidates.map((count) => Math.ceil(count / (width - place)));
+    this.#min = candidates.map((count) => Math.floor(count / (width - place)));
+    this.#max = candidates.map((count) => Math.ceil(count / (width - place)));
   }
 
   balance(): void {
     this.#choose();
-    for (let node = 0; node < this.#having.length; node += 1) {
-      while (this.#countOf(node) > (this.#most[node] as number))
-        this.#pass(node, (to) => this.#countOf(to) < (this.#most[to] as number));
+    for (let node = 0; node < this.#partitionsByNode.length; node += 1) {
+      while (this.#countOf(node) > (this.#max[node] as number))
+        this.#pass(node, (to) => this.#countOf(to) < (this.#max[to] as number));
     }
     // Each node must hold this rank in the replica order (first, second, and so on) in a minimum number of partitions.
     // Pass the rank from nodes that are above their minimum to nodes that are still below theirs.
-    for (let node = 0; node < this.#having.length; node += 1) {
-      while (this.#countOf(node) > (this.#least[node] as number) && this.#lackers > 0) {
-        if (!this.#tryPass(node, (to) => this.#countOf(to) < (this.#least[to] as number))) break;
+    for (let node = 0; node < this.#partitionsByNode.length; node += 1) {
+      while (this.#countOf(node) > (this.#min[node] as number) && this.#countBelowMin > 0) {
+        if (!this.#tryPass(node, (to) => this.#countOf(to) < (this.#min[to] as number))) break;
       }
     }
-    assert(this.#lackers === 0, `placement: place ${this.#place} cannot be balanced`);
+    assert(this.#countBelowMin === 0, `placement: place ${this.#place} cannot be balanced`);
   }
 
-  get #lackers(): number {
+  get #countBelowMin(): number {
     let count = 0;
-    for (let node = 0; node < this.#having.length; node += 1) {
-      if (this.#countOf(node) < (this.#least[node] as number)) count += 1;
+    for (let node = 0; node < this.#partitionsByNode.length; node += 1) {
+      if (this.#countOf(node) < (this.#min[node] as number)) count += 1;
     }
     return count;
   }
 
   #countOf(node: number): number {
-    return (this.#having[node] as number[]).length;
+    return (this.#partitionsByNode[node] as number[]).length;
   }
 
   /**
@@ -83,7 +83,8 @@ class PlaceOrder {
     const open: number[] = [];
     for (let partition = 0; partition < partitions; partition += 1) {
       const node = replicas[partition * width + this.#place] as number;
-      if ((before[partition] as Int32Array)[this.#place] === node) (this.#having[node] as number[]).push(partition);
+      if ((before[partition] as Int32Array)[this.#place] === node)
+        (this.#partitionsByNode[node] as number[]).push(partition);
       else open.push(partition);
     }
     for (const partition of open) {
@@ -92,13 +93,13 @@ class PlaceOrder {
       for (let at = best + 1; at < start + width; at += 1)
         if (this.#roomOf(replicas[at] as number) > this.#roomOf(replicas[best] as number)) best = at;
       this.#exchange(start + this.#place, best);
-      (this.#having[replicas[start + this.#place] as number] as number[]).push(partition);
+      (this.#partitionsByNode[replicas[start + this.#place] as number] as number[]).push(partition);
     }
   }
 
   #roomOf(node: number): number {
-    const most = this.#most[node] as number;
-    return (most - this.#countOf(node)) / most;
+    const max = this.#max[node] as number;
+    return (max - this.#countOf(node)) / max;
   }
 
   #exchange(a: number, b: number): void {
@@ -119,14 +120,14 @@ class PlaceOrder {
    */
   #tryPass(node: number, isTaker: (node: number) => boolean): boolean {
     const taker = this.#search(node, isTaker);
-    if (taker === NOBODY) return false;
+    if (taker === UNASSIGNED) return false;
     const { width } = this.#grid;
     for (let to = taker; to !== node; to = this.#giver[to] as number) {
       const partition = this.#given[to] as number;
-      const having = this.#having[this.#giver[to] as number] as number[];
+      const having = this.#partitionsByNode[this.#giver[to] as number] as number[];
       having[having.indexOf(partition)] = having.at(-1) as number;
       having.pop();
-      (this.#having[to] as number[]).push(partition);
+      (this.#partitionsByNode[to] as number[]).push(partition);
       this.#exchange(partition * width + this.#place, partition * width + this.#grid.placeOf(partition, to));
     }
     return true;
@@ -138,7 +139,7 @@ class PlaceOrder {
     this.#seen[source] = this.#searches;
     const queue = [source];
     for (const from of queue) {
-      for (const partition of this.#having[from] as number[]) {
+      for (const partition of this.#partitionsByNode[from] as number[]) {
         const start = partition * width;
         for (let at = start + this.#place + 1; at < start + width; at += 1) {
           const to = replicas[at] as number;
@@ -151,6 +152,6 @@ class PlaceOrder {
         }
       }
     }
-    return NOBODY;
+    return UNASSIGNED;
   }
 }

@@ -22,10 +22,10 @@ import { seedOf } from '../ring/vnodes.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import type { PlacedClass, Topology } from '../topology/topology.ts';
 import { balanceReplicas } from './balance.ts';
-import { withFewPartners } from './copysets.ts';
-import { domainsOf, type Domains } from './domains.ts';
-import { fillReplicas } from './fill.ts';
-import { Grid, NOBODY } from './grid.ts';
+import { regroupIntoCopysets } from './copysets.ts';
+import { failureDomainsOf, type FailureDomainTree } from './failure-domains.ts';
+import { assignMissingReplicas } from './fill.ts';
+import { PlacementGrid, UNASSIGNED } from './grid.ts';
 import { orderReplicas } from './order.ts';
 import { fairShares, quotasOf } from './shares.ts';
 import { violationsOf, type Violation } from './violations.ts';
@@ -57,7 +57,7 @@ export type PlanGoal = 'few-moves' | 'few-partners';
 export function planReplicas(topology: Topology, goal: PlanGoal = 'few-moves'): Plan {
   const violations: Violation[] = [];
   const classes = topology.classes.map((placed) => {
-    const domains = domainsOf(membersInService(topology), placed);
+    const domains = failureDomainsOf(membersInService(topology), placed);
     const { grid, shares } = planClass(domains, placed, goal);
     violations.push(...violationsOf(placed, grid, shares));
     return {
@@ -70,15 +70,19 @@ export function planReplicas(topology: Topology, goal: PlanGoal = 'few-moves'): 
   return { classes, violations };
 }
 
-function planClass(domains: Domains, placed: PlacedClass, goal: PlanGoal): { grid: Grid; shares: Float64Array } {
+function planClass(
+  domains: FailureDomainTree,
+  placed: PlacedClass,
+  goal: PlanGoal,
+): { grid: PlacementGrid; shares: Float64Array } {
   const places = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
   const held = new Int32Array(domains.nodes.length);
   const before = placed.placements.map(({ replicas }) => {
     const row = new Int32Array(replicas.length);
     for (const [place, { actor }] of replicas.entries()) {
-      const node = places.get(actor) ?? NOBODY;
+      const node = places.get(actor) ?? UNASSIGNED;
       row[place] = node;
-      if (node !== NOBODY) held[node] = (held[node] as number) + 1;
+      if (node !== UNASSIGNED) held[node] = (held[node] as number) + 1;
     }
     return row;
   });
@@ -87,10 +91,10 @@ function planClass(domains: Domains, placed: PlacedClass, goal: PlanGoal): { gri
   const salt = seedOf(placed.name);
   const seeds = Uint32Array.from(domains.nodes, ({ id }) => mix32(seedOf(id) ^ salt));
   const shares = fairShares(domains, before.length);
-  const balanced = new Grid(domains, before, quotasOf(domains, before.length, shares, held, seeds));
-  fillReplicas(balanced, seeds);
+  const balanced = new PlacementGrid(domains, before, quotasOf(domains, before.length, shares, held, seeds));
+  assignMissingReplicas(balanced, seeds);
   balanceReplicas(balanced, shares, seeds);
-  const grid = goal === 'few-partners' ? withFewPartners(balanced) : balanced;
+  const grid = goal === 'few-partners' ? regroupIntoCopysets(balanced) : balanced;
   orderReplicas(grid);
   return { grid, shares };
 }

@@ -7,8 +7,8 @@
  * spread over the other domains. Each share is then rounded up or down to an integer, the node's quota.
  */
 import { assert } from '@torc/base/assert';
-import { Column } from './column.ts';
-import type { Domain, Domains } from './domains.ts';
+import { ReplicaSetBuilder } from './replica-set-builder.ts';
+import type { FailureDomain, FailureDomainTree } from './failure-domains.ts';
 
 /**
  * A node's fractional replica count that is this close to an integer is treated as that integer. The counts come from a
@@ -17,13 +17,13 @@ import type { Domain, Domains } from './domains.ts';
 const EPSILON = 1e-9;
 
 /** Returns each node's fractional number of replicas. They add up to `partitions * replicas`. */
-export function fairShares({ root, nodes, replicas }: Domains, partitions: number): Float64Array {
+export function fairShares({ root, nodes, replicas }: FailureDomainTree, partitions: number): Float64Array {
   const shares = new Float64Array(nodes.length);
   const weights = Float64Array.from(nodes, ({ weight }) => weight);
   share(root, replicas * partitions);
   return shares;
 
-  function share(domain: Domain, total: number): void {
+  function share(domain: FailureDomain, total: number): void {
     const level = levelFor(domain, total);
     for (const child of domain.children) share(child, taken(child, level));
     if (domain.level !== 'host') return;
@@ -34,12 +34,12 @@ export function fairShares({ root, nodes, replicas }: Domains, partitions: numbe
    * Finds, by binary search, the water-filling level (replicas per unit of weight) at which the nodes in a failure
    * domain take `total` replicas.
    */
-  function levelFor(domain: Domain, total: number): number {
-    let least = Infinity;
-    for (let node = domain.first; node < domain.end; node += 1) least = Math.min(least, weights[node] as number);
-    if (total === 0 || least === Infinity) return 0;
+  function levelFor(domain: FailureDomain, total: number): number {
+    let min = Infinity;
+    for (let node = domain.first; node < domain.end; node += 1) min = Math.min(min, weights[node] as number);
+    if (total === 0 || min === Infinity) return 0;
     let low = 0;
-    let high = partitions / least;
+    let high = partitions / min;
     for (;;) {
       const middle = (low + high) / 2;
       if (middle <= low || middle >= high) return high;
@@ -52,7 +52,7 @@ export function fairShares({ root, nodes, replicas }: Domains, partitions: numbe
    * Returns the number of replicas that a failure domain would hold if each node were offered `level` replicas per unit
    * of weight. The bounds of its subdomains are applied, but not the domain's own.
    */
-  function inside(domain: Domain, level: number): number {
+  function inside(domain: FailureDomain, level: number): number {
     let total = 0;
     for (const child of domain.children) total += taken(child, level);
     if (domain.level === 'host')
@@ -60,7 +60,7 @@ export function fairShares({ root, nodes, replicas }: Domains, partitions: numbe
     return total;
   }
 
-  function taken(domain: Domain, level: number): number {
+  function taken(domain: FailureDomain, level: number): number {
     return Math.max(domain.low * partitions, Math.min(domain.high * partitions, inside(domain, level)));
   }
 }
@@ -71,17 +71,17 @@ export function fairShares({ root, nodes, replicas }: Domains, partitions: numbe
  * rounded up first. `held` has each node's current count, and `seeds` breaks ties.
  *
  * Choosing the nodes to round up means picking a fixed number of nodes within limits per failure domain. Choosing one
- * partition's replicas is the same problem, so this function reuses `Column`, the class that solves it. A greedy choice
- * is optimal for this problem.
+ * partition's replicas is the same problem, so this function reuses `ReplicaSetBuilder`, the class that solves it. A
+ * greedy choice is optimal for this problem.
  */
 export function quotasOf(
-  domains: Domains,
+  domains: FailureDomainTree,
   partitions: number,
   shares: Float64Array,
   held: Int32Array,
   seeds: Uint32Array,
 ): Int32Array {
-  const quotas = Int32Array.from(shares, leastOf);
+  const quotas = Int32Array.from(shares, roundShareDown);
   const excess = (node: number): number => Math.min(1, Math.max(0, (held[node] as number) - (quotas[node] as number)));
   const rest = shares.map((share, node) => Math.max(0, share - (quotas[node] as number)));
   const order = Array.from(quotas.keys()).filter((node) => (rest[node] as number) > EPSILON);
@@ -89,12 +89,12 @@ export function quotasOf(
     (a, b) =>
       excess(b) - excess(a) || (rest[b] as number) - (rest[a] as number) || (seeds[a] as number) - (seeds[b] as number),
   );
-  const column = new Column(whatIsLeft(domains, partitions, quotas));
+  const builder = new ReplicaSetBuilder(remainingBounds(domains, partitions, quotas));
   let left = domains.replicas * partitions;
   for (const quota of quotas) left -= quota;
   for (const node of order) {
-    if (left === 0 || !column.canAdd(node)) continue;
-    column.add(node);
+    if (left === 0 || !builder.canAdd(node)) continue;
+    builder.add(node);
     quotas[node] = (quotas[node] as number) + 1;
     left -= 1;
   }
@@ -103,13 +103,13 @@ export function quotasOf(
 }
 
 /** Rounds a share down, allowing for floating-point error. */
-export function leastOf(share: number): number {
+export function roundShareDown(share: number): number {
   const nearest = Math.round(share);
   return Math.abs(share - nearest) < EPSILON ? nearest : Math.floor(share);
 }
 
 /** Rounds a share up, allowing for floating-point error. */
-export function mostOf(share: number): number {
+export function roundShareUp(share: number): number {
   const nearest = Math.round(share);
   return Math.abs(share - nearest) < EPSILON ? nearest : Math.ceil(share);
 }
@@ -120,7 +120,7 @@ export function mostOf(share: number): number {
  * bound is the per-partition bound times `partitions`, minus the quotas of the domain's nodes, and a minimum is never
  * below 0.
  */
-function whatIsLeft(domains: Domains, partitions: number, quotas: Int32Array): Domains {
+function remainingBounds(domains: FailureDomainTree, partitions: number, quotas: Int32Array): FailureDomainTree {
   const { all } = domains;
   const used = all.map(({ first, end }) => quotas.subarray(first, end).reduce((sum, quota) => sum + quota, 0));
   const low = Int32Array.from(all, (domain, at) => Math.max(0, domain.low * partitions - (used[at] as number)));

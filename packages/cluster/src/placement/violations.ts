@@ -5,7 +5,7 @@
  * The spread over racks is checked only if there are at least two racks, and likewise for data centres. With only one,
  * the operator did not ask for a spread.
  */
-import type { Grid } from './grid.ts';
+import type { PlacementGrid } from './grid.ts';
 import type { PlacementClass } from '../topology/topology.ts';
 
 /**
@@ -28,7 +28,7 @@ export interface Violation {
   readonly what: string;
 }
 
-export function violationsOf(wanted: PlacementClass, grid: Grid, shares: Float64Array): readonly Violation[] {
+export function violationsOf(wanted: PlacementClass, grid: PlacementGrid, shares: Float64Array): readonly Violation[] {
   const { domains } = grid;
   const of = (kind: ViolationKind, what: string, partitions: readonly number[] = []): Violation => {
     return { kind, placementClass: wanted.name, partitions, what };
@@ -36,23 +36,23 @@ export function violationsOf(wanted: PlacementClass, grid: Grid, shares: Float64
   const hosts = domains.all.filter(({ level }) => level === 'host').length;
   const everywhere = Array.from({ length: grid.partitions }, (_, partition) => partition);
   const found: Violation[] = [];
-  if (domains.replicas < wanted.copies)
+  if (domains.replicas < wanted.replicaCount)
     found.push(
       of(
         'replicas',
-        `partitions have only ${domains.replicas} of ${wanted.copies} replicas: there are ${hosts} eligible hosts, and each replica needs its own`,
+        `partitions have only ${domains.replicas} of ${wanted.replicaCount} replicas: there are ${hosts} eligible hosts, and each replica needs its own`,
         everywhere,
       ),
     );
-  for (const { dc, copies } of wanted.copiesByDc) {
+  for (const { dc, replicaCount } of wanted.replicaCountByDc) {
     const has = domains.root.children.find((domain) => domain.name === dc)?.high ?? 0;
-    if (has < copies)
+    if (has < replicaCount)
       found.push(
-        of('dc-copies', `partitions have only ${has} of ${copies} replicas in ${dc}: too few hosts`, everywhere),
+        of('dc-copies', `partitions have only ${has} of ${replicaCount} replicas in ${dc}: too few hosts`, everywhere),
       );
   }
   found.push(...shared(domains.rackOf, 'rack', grid, of));
-  if (wanted.copiesByDc.length === 0) found.push(...shared(domains.dcOf, 'dc', grid, of));
+  if (wanted.replicaCountByDc.length === 0) found.push(...shared(domains.dcOf, 'dc', grid, of));
   if (hosts <= domains.replicas)
     found.push(
       of(
@@ -70,7 +70,7 @@ type Report = (kind: ViolationKind, what: string, partitions?: readonly number[]
  * Reports the partitions that have two replicas in the same rack or data centre, depending on `kind`. Partitions whose
  * replicas span the same number of racks or data centres are reported together as one violation.
  */
-function shared(domainOf: Int32Array, kind: 'rack' | 'dc', grid: Grid, of: Report): readonly Violation[] {
+function shared(domainOf: Int32Array, kind: 'rack' | 'dc', grid: PlacementGrid, of: Report): readonly Violation[] {
   const { domains, replicas, width, partitions } = grid;
   if (domains.all.filter(({ level }) => level === kind).length < 2) return [];
   const by = new Map<number, number[]>();
@@ -92,9 +92,14 @@ function shared(domainOf: Int32Array, kind: 'rack' | 'dc', grid: Grid, of: Repor
  * Reports the nodes whose planned number of replicas differs by more than one from the number proportional to their
  * weight.
  */
-function offWeight(wanted: PlacementClass, grid: Grid, shares: Float64Array, of: Report): readonly Violation[] {
+function offWeight(
+  wanted: PlacementClass,
+  grid: PlacementGrid,
+  shares: Float64Array,
+  of: Report,
+): readonly Violation[] {
   const { domains, partitions } = grid;
-  const parts = wanted.copiesByDc.length > 0 ? domains.root.children : [domains.root];
+  const parts = wanted.replicaCountByDc.length > 0 ? domains.root.children : [domains.root];
   return parts.flatMap((part) => {
     const nodes = domains.nodes.slice(part.first, part.end);
     const weights = nodes.reduce((sum, { weight }) => sum + weight, 0);

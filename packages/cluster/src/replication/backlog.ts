@@ -12,32 +12,32 @@
  * 5. Keys are copied into reusable buffers, because an object per entry would burden the garbage collector.
  */
 import { assert } from '@torc/base/assert';
-import { readF64, readU32, wordsOf } from '@torc/base/bytes';
+import { readF64, readU32, dataViewOf } from '@torc/base/bytes';
 import type { MissedKeys } from './catch-up/missed-keys.ts';
-import type { Changes, Copies, Keys } from './changes.ts';
-import { comparePositions, type Position } from './position.ts';
+import type { Changes, ReplicaStore, EncodedKeys } from './changes.ts';
+import { comparePositions, type LogPosition } from './position.ts';
 import { compareTerms, type Term } from './term.ts';
 
 export interface BacklogEntry {
-  readonly at: Position;
+  readonly at: LogPosition;
   readonly changes: Changes;
 }
 
-export interface HistoryEntry {
+export interface BacklogHistoryEntry {
   /** An upper bound on the log positions at which these keys changed. Undefined if no bound is known. */
-  readonly upTo: Position | undefined;
-  readonly keys: Keys;
+  readonly upTo: LogPosition | undefined;
+  readonly keys: EncodedKeys;
   /** The size in bytes of the writes that changed these keys. */
   readonly sizeBytes: number;
 }
 
 /** The keys of all changes after the log position `since`, oldest first. The node reads them from disk at startup. */
-export interface History {
-  readonly since: Position;
-  readonly entries: readonly HistoryEntry[];
+export interface BacklogHistory {
+  readonly since: LogPosition;
+  readonly entries: readonly BacklogHistoryEntry[];
 }
 
-export type KeyCopier = Pick<Copies, 'copyKeys'>;
+export type KeyCopier = Pick<ReplicaStore, 'copyKeys'>;
 
 /**
  * The layout of an entry's 16-byte header: the log index (f64) at offset 0, the size of the entry's changes (u32) at
@@ -50,7 +50,7 @@ const HEAD_BYTES = 16;
  * Minimum and maximum size of the buffers (chunks) that store the changed keys. They start small, because most
  * partitions get few writes.
  */
-const CHUNK_BYTES = { least: 256, most: 8 * 1024 };
+const CHUNK_BYTES = { min: 256, max: 8 * 1024 };
 const MIN_SPARE = 3;
 /**
  * The factor by which the list of recently changed keys may exceed its normal size limit. The extra room holds entries
@@ -73,7 +73,7 @@ class Chunk {
   constructor(term: Term, bytes: Uint8Array) {
     this.term = term;
     this.bytes = bytes;
-    this.words = wordsOf(bytes);
+    this.words = dataViewOf(bytes);
     this.roomBytes = bytes.length;
   }
 
@@ -87,7 +87,7 @@ class Chunk {
   }
 
   /** Returns the byte offsets of this chunk's entries that come after a log position. */
-  startsAfter(position: Position): number[] {
+  startsAfter(position: LogPosition): number[] {
     const starts: number[] = [];
     const last = compareTerms(this.term, position.term) > 0 ? -1 : position.number;
     if (comparePositions(this, position) <= 0) return starts;
@@ -98,14 +98,14 @@ class Chunk {
   }
 
   /** Returns the total size in bytes of the writes that this chunk lists after a log position. */
-  sizeAfter(position: Position): number {
+  sizeAfter(position: LogPosition): number {
     const isAll = comparePositions({ term: this.term, number: readF64(this.bytes, this.start) }, position) > 0;
     if (isAll) return this.sizeBytes;
     return this.startsAfter(position).reduce((sum, at) => sum + readU32(this.bytes, at + SIZE_AT), 0);
   }
 
   /** A view of the keys of the entry at this offset. */
-  keysAt(at: number): Keys {
+  keysAt(at: number): EncodedKeys {
     return this.bytes.subarray(at + HEAD_BYTES, readU32(this.bytes, at + END_AT));
   }
 }
@@ -115,7 +115,7 @@ export class Backlog {
    * Entries after this log position are kept even if the size limit is exceeded, because an absent replica may need
    * them.
    */
-  pinned: Position | undefined;
+  pinned: LogPosition | undefined;
   /** Called when a change is added to this list of changed keys. */
   onChange: (() => void) | undefined;
   #missed: MissedKeys | undefined;
@@ -123,20 +123,20 @@ export class Backlog {
   #chunks: Chunk[] = [];
   #open: Chunk | undefined;
   readonly #spare: Chunk[] = [];
-  #since: Position;
+  #since: LogPosition;
   #term: Term;
   #sizeBytes = 0;
   /** The value of `#sizeBytes` after the last call to `trim`. */
   #trimmedBytes = 0;
 
-  constructor(copier: KeyCopier, since: Position, entries: readonly BacklogEntry[] = []) {
+  constructor(copier: KeyCopier, since: LogPosition, entries: readonly BacklogEntry[] = []) {
     this.#copier = copier;
     this.#since = since;
     this.#term = since.term;
     for (const { at, changes } of entries) this.add(at, changes);
   }
 
-  get since(): Position {
+  get since(): LogPosition {
     return this.#since;
   }
 
@@ -157,7 +157,7 @@ export class Backlog {
    * The log position of the newest change in this list. If the list has no change, this is the position at which the
    * list begins.
    */
-  get lastChange(): Position {
+  get lastChange(): LogPosition {
     const last = this.#chunks.at(-1);
     const isLater = last !== undefined && comparePositions(last, this.#since) > 0;
     return isLater ? { term: last.term, number: last.number } : this.#since;
@@ -169,7 +169,7 @@ export class Backlog {
 
   /**
    * Copies this list of changed keys for one of the two partitions that result from a split. The copy also has the
-   * other partition's keys. They are harmless, because `Copies.valuesOf` skips keys of other partitions.
+   * other partition's keys. They are harmless, because `ReplicaStore.valuesOf` skips keys of other partitions.
    */
   copy(): Backlog {
     const copy = new Backlog(this.#copier, this.#since);
@@ -181,9 +181,9 @@ export class Backlog {
     return copy;
   }
 
-  add({ term, number }: Position, changes: Changes): void {
+  add({ term, number }: LogPosition, changes: Changes): void {
     this.beginTerm(term);
-    this.addRange(number, wordsOf(changes), 0, changes.length);
+    this.addRange(number, dataViewOf(changes), 0, changes.length);
   }
 
   /**
@@ -191,7 +191,7 @@ export class Backlog {
    * has the committed changes up to the log position `last`, and the caller adds the uncommitted ones. It is harmless
    * if `history` contains uncommitted changes too.
    */
-  restore(last: Position, history: History | undefined): void {
+  restore(last: LogPosition, history: BacklogHistory | undefined): void {
     assert(this.#chunks.length === 0, 'only an empty backlog is restored');
     const isUseful = history !== undefined && comparePositions(history.since, last) < 0;
     let at = isUseful ? history.since : last;
@@ -202,7 +202,7 @@ export class Backlog {
       // order. To keep the list sorted, move the position `at` only forwards, and never beyond `last`.
       if (comparePositions(upTo, at) > 0) at = comparePositions(upTo, last) < 0 ? upTo : last;
       this.beginTerm(at.term);
-      this.addRange(at.number, wordsOf(keys), 0, keys.length, sizeBytes);
+      this.addRange(at.number, dataViewOf(keys), 0, keys.length, sizeBytes);
     }
   }
 
@@ -239,15 +239,15 @@ export class Backlog {
   }
 
   #nextChunk(leastBytes: number): Chunk {
-    const roomBytes = Math.min(Math.max(this.#sizeBytes >> 2, CHUNK_BYTES.least), CHUNK_BYTES.most);
-    const spare = leastBytes <= CHUNK_BYTES.most ? this.#spare.pop() : undefined;
+    const roomBytes = Math.min(Math.max(this.#sizeBytes >> 2, CHUNK_BYTES.min), CHUNK_BYTES.max);
+    const spare = leastBytes <= CHUNK_BYTES.max ? this.#spare.pop() : undefined;
     this.#open = spare?.reuse(this.#term) ?? new Chunk(this.#term, new Uint8Array(Math.max(leastBytes, roomBytes)));
     this.#chunks.push(this.#open);
     return this.#open;
   }
 
   /** Whether this list of changed keys goes back far enough to include every change after the given log position. */
-  reaches(position: Position): boolean {
+  reaches(position: LogPosition): boolean {
     return comparePositions(this.#since, position) <= 0;
   }
 
@@ -255,17 +255,17 @@ export class Backlog {
    * Returns the keys of each entry after a log position, oldest first. The arrays are views, valid until the backlog
    * changes.
    */
-  after(position: Position): Keys[] {
+  after(position: LogPosition): EncodedKeys[] {
     return this.#chunks.flatMap((chunk) => chunk.startsAfter(position).map((at) => chunk.keysAt(at)));
   }
 
   /** Returns the total size in bytes of the writes after a log position. */
-  sizeAfter(position: Position): number {
+  sizeAfter(position: LogPosition): number {
     return this.#chunks.reduce((sum, chunk) => sum + chunk.sizeAfter(position), 0);
   }
 
   /** Sets the log position after which this list of changed keys is complete. */
-  begin(since: Position): void {
+  begin(since: LogPosition): void {
     this.#since = since;
     this.#missed = undefined;
   }
@@ -274,7 +274,7 @@ export class Backlog {
    * Discards the entries after the log position `commit`, and records the `changes` of a catch-up message in their
    * place. This corresponds to Raft's log truncation.
    */
-  replaceAfter(commit: Position, at: Position, changes: Changes): void {
+  replaceAfter(commit: LogPosition, at: LogPosition, changes: Changes): void {
     for (const chunk of this.#chunks) {
       for (const start of chunk.startsAfter(commit).reverse()) {
         this.#shrink(chunk, readU32(chunk.bytes, start + SIZE_AT));
@@ -299,7 +299,7 @@ export class Backlog {
    * Drops the oldest entries to reduce this list's size towards `keepBytes`. Entries after the log position `commit`
    * are never dropped.
    */
-  trim(commit: Position, keepBytes: number): void {
+  trim(commit: LogPosition, keepBytes: number): void {
     const { missed, pinned } = this;
     if (missed?.isComplete === true) {
       // The keys of dropped entries are being saved in `missed`, so even entries that an absent replica needs may be
@@ -313,7 +313,7 @@ export class Backlog {
     this.#spare.length = Math.min(this.#spare.length, Math.max(this.#chunks.length, MIN_SPARE));
   }
 
-  #drop(upTo: Position, keepBytes: number): void {
+  #drop(upTo: LogPosition, keepBytes: number): void {
     for (let first = this.#chunks[0]; first !== undefined && this.#sizeBytes > keepBytes; first = this.#chunks[0]) {
       const { bytes, sizeBytes, start, term } = first;
       // Drop the whole oldest chunk (buffer of keys) at once if its size is at most a quarter of `keepBytes` and none
@@ -331,7 +331,7 @@ export class Backlog {
       if (first.start < first.end) continue;
       this.#chunks.shift();
       if (first === this.#open) this.#open = undefined;
-      if (bytes.length === CHUNK_BYTES.most) this.#spare.push(first);
+      if (bytes.length === CHUNK_BYTES.max) this.#spare.push(first);
     }
   }
 

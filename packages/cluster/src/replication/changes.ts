@@ -2,11 +2,11 @@
  * The payload types that the replication protocol treats as opaque, and the interfaces through which it accesses stored
  * records and SSTables.
  */
-import { wordsOf } from '@torc/base/bytes';
+import { dataViewOf } from '@torc/base/bytes';
 import type { Entries } from './codec/entries.ts';
-import type { PartitionMark, StreamMark } from './marks.ts';
+import type { PersistedPartitionState, PersistedStreamState } from './persisted-state.ts';
 import type { RequestId, Hint } from './messages.ts';
-import type { Position } from './position.ts';
+import type { LogPosition } from './position.ts';
 import type { Term } from './term.ts';
 
 /**
@@ -27,7 +27,7 @@ export interface ChangeRange {
 }
 
 export function rangeOf(changes: Changes): ChangeRange {
-  return { words: wordsOf(changes), start: 0, end: changes.length };
+  return { words: dataViewOf(changes), start: 0, end: changes.length };
 }
 
 export function changesIn({ words, start, end }: ChangeRange): Changes {
@@ -35,44 +35,44 @@ export function changesIn({ words, start, end }: ChangeRange): Changes {
 }
 
 /** An encoded list of keys. */
-export type Keys = Uint8Array;
+export type EncodedKeys = Uint8Array;
 
 /** A set of keys. Keys can be added but not removed. */
 export interface KeySet {
   /** The memory that the set uses. */
   readonly sizeBytes: number;
   /** Adds copies of the keys that are not in the set yet. */
-  add(keys: Keys): void;
+  add(keys: EncodedKeys): void;
   /** Returns the set's keys, divided into short lists. Later additions to the set do not change the returned lists. */
-  lists(): Keys[];
+  lists(): EncodedKeys[];
 }
 
 /**
  * A buffer into which keys are copied. `roomBytes` caches its size, because reading `byteLength` requires a call into
  * the JavaScript runtime.
  */
-export interface KeyRoom {
+export interface KeyCopyTarget {
   readonly words: DataView;
   readonly roomBytes: number;
 }
 
 /** The keys in `[from, to)`; without `to`, up to the end. */
-export interface Range {
+export interface PartitionKeyRange {
   readonly from: Uint8Array;
   readonly to?: Uint8Array;
 }
 
 /** A background search for the differences between the leader's copy and a follower's. */
-export interface Comparison {
+export interface ReplicaComparison {
   /**
    * The key ranges in which the two replicas differ, sorted by key. `all` if the comparison failed or is not
    * worthwhile; undefined while it is running.
    */
-  readonly differing: readonly Range[] | 'all' | undefined;
+  readonly differing: readonly PartitionKeyRange[] | 'all' | undefined;
 }
 
 /** A request to send a follower the SSTables of a partition. */
-export interface TransferOrder {
+export interface TableTransferRequest {
   readonly partition: number;
   readonly follower: number;
   readonly term: Term;
@@ -86,23 +86,23 @@ export interface TransferOrder {
 }
 
 /** A background transfer of a partition's SSTables to a follower. */
-export interface Transfer {
+export interface TableTransfer {
   /** Whether the transfer has taken its snapshot of the SSTables to send. */
   readonly hasBegun: boolean;
   /**
    * The result of the SSTable transfer: the key ranges that the SSTables did not cover, which must still be sent as
    * individual records. Undefined while the transfer is running.
    */
-  readonly left: readonly Range[] | 'failed' | undefined;
+  readonly left: readonly PartitionKeyRange[] | 'failed' | undefined;
 }
 
-export interface Tables {
+export interface TableTransferHost {
   /**
    * Whether to catch this follower up by sending SSTables: it must accept them, and there must be enough data to make
    * that worthwhile.
    */
   suit(follower: number): boolean;
-  send(order: TransferOrder): Transfer;
+  send(order: TableTransferRequest): TableTransfer;
   /**
    * Whether SSTables are being installed in the local replica. The replica must accept no other writes during that
    * time.
@@ -111,7 +111,7 @@ export interface Tables {
 }
 
 /** A replica whose records the leader merges into its own. One object stands for one pass over all its records. */
-export interface GatherSource {
+export interface MergeSource {
   readonly partition: number;
   /** Whether the replica has followed the leader's own history, unlike one that was restored from a backup. */
   readonly isAncestor: boolean;
@@ -119,7 +119,7 @@ export interface GatherSource {
   isWanted(): boolean;
 }
 
-export interface Page {
+export interface RecordPage {
   /** Encoded writes that, when applied, replace all records in this page's key range. */
   readonly changes: Changes;
   /** The first key of the next page; undefined on the last page. */
@@ -133,7 +133,7 @@ export interface KeyPage {
    */
   readonly changes: Changes;
   /** The requested keys that did not fit into this page, if any. */
-  readonly rest: Keys | undefined;
+  readonly rest: EncodedKeys | undefined;
 }
 
 /**
@@ -141,7 +141,7 @@ export interface KeyPage {
  * Writes are collected in batches, and a batch survives a crash either whole or not at all. All writes made during one
  * call into the protocol go into the same batch.
  */
-export interface Copies {
+export interface ReplicaStore {
   /**
    * The sequence number of the write batch that is currently open. Batches become durable in order, and the node
    * reports their progress to the protocol by calling `Leadership.durable`.
@@ -151,20 +151,20 @@ export interface Copies {
    * Applies changes. The log position `at` is stored with them, so that the list of recently changed keys can be
    * rebuilt after a restart.
    */
-  put(partition: number, changes: Changes, at: Position): void;
+  put(partition: number, changes: Changes, at: LogPosition): void;
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
-  putAll(entries: Entries, positionIn: (partition: number) => Position): void;
+  putAll(entries: Entries, positionIn: (partition: number) => LogPosition): void;
   /** Returns the changes that a command has just made, with complete records in place of any patches. */
   withoutPatches(changes: ChangeRange): ChangeRange;
   /**
    * Copies the keys of the encoded writes in `changes[start, end)` to `into`, starting at offset `at`. Returns the
    * offset at which the last key would end. If that is beyond the end of `into`, only the keys that fit were copied.
    */
-  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number;
+  copyKeys(changes: DataView, start: number, end: number, into: KeyCopyTarget, at: number): number;
   /** Returns the union of several key lists. */
-  keysOf(lists: readonly Keys[]): Keys;
+  keysOf(lists: readonly EncodedKeys[]): EncodedKeys;
   /** Returns each distinct key in these lists as a separate one-key list. */
-  eachKey(lists: readonly Keys[]): Keys[];
+  eachKey(lists: readonly EncodedKeys[]): EncodedKeys[];
   /** Creates an empty key set. */
   keySet(): KeySet;
   /**
@@ -172,28 +172,28 @@ export interface Copies {
    * disk blocks are being loaded: retry later. Keys of other partitions, which a list from before a partition split may
    * contain, are skipped.
    */
-  valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined;
+  valuesOf(partition: number, keys: readonly EncodedKeys[]): Changes | undefined;
   /**
    * Returns the current records of as many keys from the start of the list as fit into one page, and of at least one
    * key. Returns `undefined` while disk blocks are being loaded.
    */
-  pageOfKeys(partition: number, keys: Keys): KeyPage | undefined;
+  pageOfKeys(partition: number, keys: EncodedKeys): KeyPage | undefined;
   /**
    * Returns one page of the partition's records, starting at the key `from`. If `within` is given, only those key
    * ranges are read. Returns `undefined` while disk blocks are being loaded.
    */
-  page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined;
+  page(partition: number, from: Uint8Array | undefined, within?: readonly PartitionKeyRange[]): RecordPage | undefined;
   /**
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
    * which returns the number of the append that will replicate it. Returns false if there was no room for all records.
    */
-  gather(source: GatherSource, page: Page, changed: (changes: Changes) => number): boolean;
+  gather(source: MergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean;
   /** Whether the local copy may have records that are valid only together: the head and the pages of a collection. */
   hasPages(partition: number): boolean;
   /** Deletes the local copy. */
   drop(partition: number): void;
-  markPartition(partition: number, mark: PartitionMark): void;
-  markStream(mark: StreamMark): void;
+  markPartition(partition: number, mark: PersistedPartitionState): void;
+  markStream(mark: PersistedStreamState): void;
   keepHint(hint: Hint): void;
   forgetHint(id: RequestId): void;
   /**

@@ -3,17 +3,17 @@
  * arrive in order, and a lost append ends its stream; acknowledgements arrive in order too. One message covers many
  * partitions, so electing leaders for all partitions takes one message per peer and round.
  */
-import type { Changes, Keys } from './changes.ts';
+import type { Changes, EncodedKeys } from './changes.ts';
 import type { Entries } from './codec/entries.ts';
-import type { CopyState, StreamName } from './marks.ts';
-import type { Position } from './position.ts';
+import type { ReplicaDataStatus, ReplicationStreamId } from './persisted-state.ts';
+import type { LogPosition } from './position.ts';
 import type { Term } from './term.ts';
 
 /** Raft's RequestVote. */
 export interface VoteRequest {
   readonly partition: number;
   readonly term: Term;
-  readonly position: Position;
+  readonly position: LogPosition;
   /** A pre-vote only asks whether the receiver would vote; neither side promises anything. */
   readonly isPreVote: boolean;
   /**
@@ -24,14 +24,14 @@ export interface VoteRequest {
 }
 
 /** The state of a replica, as reported to its new leader. It stays valid until that leader changes the replica (I3). */
-export interface Inventory {
-  readonly state: CopyState;
-  readonly commit: Position;
+export interface ReplicaInventory {
+  readonly state: ReplicaDataStatus;
+  readonly commit: LogPosition;
   /**
    * The keys that the replica changed after the log position `commit`. Those changes may be uncommitted, so the new
    * leader may have to undo them.
    */
-  readonly tail: Keys;
+  readonly tail: EncodedKeys;
   /**
    * The digest of the replica's records at startup, or 0 if unknown. It is used only for replicas in state `old`:
    * restored from a backup, or written by an earlier release.
@@ -44,7 +44,7 @@ export interface Vote {
   readonly term: Term;
   readonly isPreVote: boolean;
   /** The state of the voter's replica, reported to the candidate. Undefined in a pre-vote. */
-  readonly inventory: Inventory | undefined;
+  readonly inventory: ReplicaInventory | undefined;
 }
 
 /**
@@ -78,11 +78,11 @@ export interface RequestId {
 }
 
 /** A request's reply, as the leader encoded it. Empty if it is too large to keep, or can be reconstructed. */
-export type KeptReply = Uint8Array;
+export type SavedReply = Uint8Array;
 
 export interface LoggedRequest {
   readonly id: RequestId;
-  readonly reply: KeptReply;
+  readonly reply: SavedReply;
   /** A timestamp of the leader's logical clock that is no earlier than the time at which the request ran. */
   readonly stamp: number;
 }
@@ -95,7 +95,7 @@ export interface CatchUp {
    * The last log position that the follower knows to be committed. `changes` has the leader's records for all keys that
    * the leader or the follower changed after that position.
    */
-  readonly since: Position;
+  readonly since: LogPosition;
   readonly changes: Changes;
   /**
    * The forwarded requests that ran after the log position `since`. The follower stores them so that it can recognize
@@ -107,7 +107,7 @@ export interface CatchUp {
 }
 
 /** One chunk of a full copy, Raft's InstallSnapshot. A `CatchUp` follows the last piece. */
-export interface Piece {
+export interface FullCopyChunk {
   readonly partition: number;
   readonly term: Term;
   /**
@@ -141,7 +141,7 @@ export interface ProbeRequest extends PartitionTerm {
  * A page of records that a follower sends for the leader to merge into its own replica. Used when the follower's data
  * was restored from a backup or written by an earlier release.
  */
-export interface Offer extends PartitionTerm {
+export interface MergePage extends PartitionTerm {
   readonly changes: Changes;
   /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
@@ -150,18 +150,18 @@ export interface Offer extends PartitionTerm {
 export interface IdentifiedReply {
   readonly id: RequestId;
   /** The request's reply. It is replicated so that the next leader can answer a retry of the request. */
-  readonly reply: KeptReply;
+  readonly reply: SavedReply;
 }
 
 /** The id and reply of a forwarded request. They are replicated in the same append message as the request's writes. */
-export interface AppendRequest extends IdentifiedReply {
+export interface ReplicatedRequest extends IdentifiedReply {
   readonly partition: number;
 }
 
 /** Raft's AppendEntries, for all partitions that the sender leads and the receiver replicates. */
 export interface Append {
   readonly type: 'append';
-  readonly stream: StreamName;
+  readonly stream: ReplicationStreamId;
   readonly number: number;
   /** Raft's `leaderCommit`, valid for every partition that the sender leads. */
   readonly committed: number;
@@ -177,9 +177,9 @@ export interface Append {
   /** Partitions in which the sender has stepped down. Processed before the rest of the append. */
   readonly left: readonly number[];
   readonly entries: Entries;
-  readonly requests: readonly AppendRequest[];
+  readonly requests: readonly ReplicatedRequest[];
   readonly probes: readonly ProbeRequest[];
-  readonly pieces: readonly Piece[];
+  readonly pieces: readonly FullCopyChunk[];
   readonly catchUps: readonly CatchUp[];
   /** The sender has stepped down, and the receiver should campaign at once: Raft's TimeoutNow. */
   readonly handOvers: readonly PartitionTerm[];
@@ -190,7 +190,7 @@ export interface Append {
    */
   readonly settled: readonly number[];
   /** A piggybacked acknowledgement for the stream in the other direction. */
-  receipt: Receipt | undefined;
+  receipt: PiggybackedAck | undefined;
 }
 
 /** Bit flags that a node reports as its `condition`. Each is a reason why the node should not lead. */
@@ -199,7 +199,7 @@ export const STOPPING = 2;
 
 export interface Ack {
   readonly type: 'ack';
-  readonly stream: StreamName;
+  readonly stream: ReplicationStreamId;
   /**
    * The follower has all replication messages up to this sequence number on disk, except for their entries in the
    * partitions listed in `rejected`.
@@ -211,15 +211,19 @@ export interface Ack {
    * Partitions for which the follower rejects this stream's appends, each with the highest term that it has promised.
    */
   readonly rejected: readonly PartitionTerm[];
-  readonly inventories: readonly { readonly partition: number; readonly term: Term; readonly inventory: Inventory }[];
-  readonly offers: readonly Offer[];
+  readonly inventories: readonly {
+    readonly partition: number;
+    readonly term: Term;
+    readonly inventory: ReplicaInventory;
+  }[];
+  readonly offers: readonly MergePage[];
   /** The sender's `DISK_FULL` and `STOPPING` bits. */
   readonly condition: number;
 }
 
-export type Receipt = Pick<Ack, 'stream' | 'number' | 'echoMs'>;
+export type PiggybackedAck = Pick<Ack, 'stream' | 'number' | 'echoMs'>;
 
-export interface Ballot {
+export interface ElectionMessage {
   readonly type: 'ballot';
   readonly voteRequests: readonly VoteRequest[];
   readonly votes: readonly Vote[];
@@ -243,9 +247,9 @@ export interface Hint {
  * The leader's acknowledgement of a hinted write (hinted handoff). The write, or a newer write of the same key, is
  * committed at the log position `at`.
  */
-export interface Taken {
+export interface HintCommit {
   readonly id: RequestId;
-  readonly at: Position;
+  readonly at: LogPosition;
 }
 
 /** The messages of hinted handoff. They may be lost or duplicated: a holder resends a hint until it is committed. */
@@ -259,7 +263,7 @@ export interface HintMessage {
    * committed.
    */
   readonly give: readonly Hint[];
-  readonly taken: readonly Taken[];
+  readonly taken: readonly HintCommit[];
 }
 
-export type Message = Append | Ack | Ballot | HintMessage;
+export type Message = Append | Ack | ElectionMessage | HintMessage;

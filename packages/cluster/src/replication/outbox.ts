@@ -10,22 +10,22 @@ import type {
   RequestId,
   Hint,
   Message,
-  Receipt,
+  PiggybackedAck,
   VoteRefusal,
-  Taken,
+  HintCommit,
   Vote,
 } from './messages.ts';
 import { splitMessage } from './codec/message-size.ts';
 import type { Term } from './term.ts';
 
-export interface Sent {
+export interface OutgoingMessage {
   readonly to: number;
   readonly message: Message;
   /** If true, the message may wait in the send queue until another message is sent to the same node. */
   readonly isDeferred?: boolean;
 }
 
-export type Notice =
+export type ProtocolNotice =
   /** The append that a command was waiting for is committed. `token` identifies the command. */
   | { readonly type: 'committed'; readonly token: number }
   /** The leader stepped down before the append was committed, so the command's outcome is unknown. */
@@ -48,21 +48,21 @@ interface MutableHints {
   readonly keep: Hint[];
   readonly kept: RequestId[];
   readonly give: Hint[];
-  readonly taken: Taken[];
+  readonly taken: HintCommit[];
 }
 
-interface Held extends Sent {
+interface Held extends OutgoingMessage {
   readonly batch: number;
 }
 
 const NONE: readonly never[] = [];
 
 export class Outbox {
-  #sent: Sent[] = [];
-  #notices: Notice[] = [];
+  #sent: OutgoingMessage[] = [];
+  #notices: ProtocolNotice[] = [];
   readonly #held: Held[] = [];
-  readonly #now = new Map<number, MutableBallot>();
-  readonly #later = new Map<number, MutableBallot>();
+  readonly #immediateBallots = new Map<number, MutableBallot>();
+  readonly #ballotsAfterSync = new Map<number, MutableBallot>();
   readonly #hints = new Map<number, MutableHints>();
   /** Acknowledgements queued in this event-loop turn. */
   readonly #acks: { readonly to: number; readonly message: Ack }[] = [];
@@ -70,7 +70,7 @@ export class Outbox {
    * The piggybacked acknowledgements that must be resent separately at `repeatMs`, by destination node. Only the newest
    * acknowledgement to a node is kept.
    */
-  readonly #ridden = new Map<number, { readonly ack: Ack; readonly repeatMs: number }>();
+  readonly #piggybacked = new Map<number, { readonly ack: Ack; readonly repeatMs: number }>();
   readonly #messageBytes: number;
 
   constructor(messageBytes: number) {
@@ -105,10 +105,10 @@ export class Outbox {
       const carrier = this.#carrierTo(to);
       if (isReceipt && carrier !== undefined) {
         carrier.receipt = ack;
-        this.#ridden.set(to, { ack, repeatMs: this.#ridden.get(to)?.repeatMs ?? repeatMs });
+        this.#piggybacked.set(to, { ack, repeatMs: this.#piggybacked.get(to)?.repeatMs ?? repeatMs });
       } else {
         this.#sent.push(sent);
-        if (this.owesRepeat) this.#ridden.delete(to);
+        if (this.hasAckToResend) this.#piggybacked.delete(to);
       }
     }
   }
@@ -124,20 +124,20 @@ export class Outbox {
    * Whether an acknowledgement that was piggybacked on an append must still be resent separately, in case that append
    * was lost.
    */
-  get owesRepeat(): boolean {
-    return this.#ridden.size > 0;
+  get hasAckToResend(): boolean {
+    return this.#piggybacked.size > 0;
   }
 
   repeatAcks(nowMs: number): void {
-    if (!this.owesRepeat) return;
-    for (const [to, { ack, repeatMs }] of this.#ridden) {
+    if (!this.hasAckToResend) return;
+    for (const [to, { ack, repeatMs }] of this.#piggybacked) {
       if (nowMs < repeatMs) continue;
-      this.#ridden.delete(to);
+      this.#piggybacked.delete(to);
       this.send(to, ack);
     }
   }
 
-  notify(notice: Notice): void {
+  notify(notice: ProtocolNotice): void {
     this.#notices.push(notice);
   }
 
@@ -145,15 +145,15 @@ export class Outbox {
    * Queues a vote request until the candidate's new term is durable. A pre-vote persists nothing, and is sent at once.
    */
   requestVote(to: number, request: VoteRequest): void {
-    ballotOf(request.isPreVote ? this.#now : this.#later, to).voteRequests.push(request);
+    ballotOf(request.isPreVote ? this.#immediateBallots : this.#ballotsAfterSync, to).voteRequests.push(request);
   }
 
   vote(to: number, vote: Vote): void {
-    ballotOf(vote.isPreVote ? this.#now : this.#later, to).votes.push(vote);
+    ballotOf(vote.isPreVote ? this.#immediateBallots : this.#ballotsAfterSync, to).votes.push(vote);
   }
 
   refuse(to: number, refusal: VoteRefusal): void {
-    ballotOf(this.#now, to).refusals.push(refusal);
+    ballotOf(this.#immediateBallots, to).refusals.push(refusal);
   }
 
   /**
@@ -171,20 +171,20 @@ export class Outbox {
 
   /** Ends the event-loop turn. `batch` is the number of the storage batch that contains the turn's writes. */
   seal(batch: number): void {
-    if (this.#now.size + this.#later.size + this.#hints.size === 0) return;
-    const most = this.#messageBytes;
-    for (const [to, ballot] of this.#now)
-      for (const part of splitMessage(ballot, most)) this.#sent.push({ to, message: { type: 'ballot', ...part } });
-    for (const [to, ballot] of this.#later)
-      for (const part of splitMessage(ballot, most))
+    if (this.#immediateBallots.size + this.#ballotsAfterSync.size + this.#hints.size === 0) return;
+    const max = this.#messageBytes;
+    for (const [to, ballot] of this.#immediateBallots)
+      for (const part of splitMessage(ballot, max)) this.#sent.push({ to, message: { type: 'ballot', ...part } });
+    for (const [to, ballot] of this.#ballotsAfterSync)
+      for (const part of splitMessage(ballot, max))
         this.#held.push({ batch, to, message: { type: 'ballot', ...part } });
     for (const [to, { kept, ...others }] of this.#hints) {
       const none = { type: 'hints', keep: [], give: [], taken: [] } as const;
-      for (const part of splitMessage({ kept }, most)) this.#held.push({ batch, to, message: { ...none, ...part } });
-      for (const part of splitMessage(others, most)) this.#sent.push({ to, message: { ...none, kept: [], ...part } });
+      for (const part of splitMessage({ kept }, max)) this.#held.push({ batch, to, message: { ...none, ...part } });
+      for (const part of splitMessage(others, max)) this.#sent.push({ to, message: { ...none, kept: [], ...part } });
     }
-    this.#now.clear();
-    this.#later.clear();
+    this.#immediateBallots.clear();
+    this.#ballotsAfterSync.clear();
     this.#hints.clear();
   }
 
@@ -201,14 +201,14 @@ export class Outbox {
     return due.filter(({ to }) => to === node).map(({ message }) => message);
   }
 
-  takeSent(): readonly Sent[] {
+  takeSent(): readonly OutgoingMessage[] {
     if (this.#sent.length === 0) return NONE;
     const sent = this.#sent;
     this.#sent = [];
     return sent;
   }
 
-  takeNotices(): readonly Notice[] {
+  takeNotices(): readonly ProtocolNotice[] {
     if (this.#notices.length === 0) return NONE;
     const notices = this.#notices;
     this.#notices = [];
@@ -216,7 +216,7 @@ export class Outbox {
   }
 }
 
-export function ackOf({ stream, number, echoMs }: Receipt): Ack {
+export function ackOf({ stream, number, echoMs }: PiggybackedAck): Ack {
   return { type: 'ack', stream, number, echoMs, rejected: [], inventories: [], offers: [], condition: 0 };
 }
 

@@ -1,7 +1,7 @@
 /** Replication figures for status output and metrics. */
 import type { ProtocolContext } from './protocol-context.ts';
 
-export interface Overview {
+export interface ReplicationOverview {
   /** Partitions that this node leads and serves. */
   readonly leads: number;
   readonly follows: number;
@@ -21,7 +21,7 @@ export interface Overview {
   readonly appends: { readonly last: number; readonly replicated: number };
 }
 
-export const NO_OVERVIEW: Overview = {
+export const NO_OVERVIEW: ReplicationOverview = {
   leads: 0,
   follows: 0,
   leaderless: 0,
@@ -30,7 +30,10 @@ export const NO_OVERVIEW: Overview = {
   appends: { last: 0, replicated: 0 },
 };
 
-export function overviewOf({ replicas, ownStream }: Pick<ProtocolContext, 'replicas' | 'ownStream'>): Overview {
+export function overviewOf({
+  replicas,
+  ownStream,
+}: Pick<ProtocolContext, 'replicas' | 'ownStream'>): ReplicationOverview {
   let [leads, follows, leaderless, replicated] = [0, 0, 0, ownStream.number];
   const [behind, missed] = [new Map<number, number>(), new Map<number, number>()];
   for (const { role } of replicas.values()) {

@@ -14,7 +14,7 @@
  * partitions when a database switches its layout, which is a split with no doubling.
  */
 import { assert } from '@torc/base/assert';
-import { partsOf } from '../ring/doubling.ts';
+import { childPartitionsOf } from '../ring/doubling.ts';
 import type { ProtocolContext } from './protocol-context.ts';
 import type { Leader } from './leader/leader.ts';
 import { type Placement, Replica } from './replica.ts';
@@ -65,11 +65,12 @@ export class PartitionSplit {
     context.replicas.clear();
     context.placements.clear();
     for (const [whole, placement] of placements) {
-      for (const partition of partsOf(whole, doublings).filter(exists)) context.placements.set(partition, placement);
+      for (const partition of childPartitionsOf(whole, doublings).filter(exists))
+        context.placements.set(partition, placement);
     }
     for (const whole of replicas) {
-      const parts = partsOf(whole.partition, doublings);
-      whole.requests.keepNewest(Math.floor(context.options.commandNames / parts.length));
+      const parts = childPartitionsOf(whole.partition, doublings);
+      whole.requests.keepNewest(Math.floor(context.options.maxRequestIds / parts.length));
       for (const partition of parts.filter(exists)) context.replicas.set(partition, this.#childOf(whole, partition));
     }
   }

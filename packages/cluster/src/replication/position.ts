@@ -5,15 +5,15 @@
  */
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 
-export interface Position {
+export interface LogPosition {
   readonly term: Term;
   readonly number: number;
 }
 
 /** The lowest log position. It is used for a new partition, and for a replica whose data is incomplete. */
-export const NOWHERE: Position = { term: NO_TERM, number: 0 };
+export const ZERO_POSITION: LogPosition = { term: NO_TERM, number: 0 };
 
 /** Orders two log positions. The result is negative if `a` is earlier than `b`. */
-export function comparePositions(a: Position, b: Position): number {
+export function comparePositions(a: LogPosition, b: LogPosition): number {
   return compareTerms(a.term, b.term) || a.number - b.number;
 }

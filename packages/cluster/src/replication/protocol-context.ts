@@ -4,13 +4,13 @@
  */
 import type { Probe } from '@torc/base/ports/probe';
 import { BusyNodes } from '../failure/busy-nodes.ts';
-import type { Comparison, Copies, Tables } from './changes.ts';
+import type { ReplicaComparison, ReplicaStore, TableTransferHost } from './changes.ts';
 import type { ElectionCause } from './election/election-cause.ts';
-import { type Flaws, flawsOf } from './flaws.ts';
+import { type PlantedReplicationBugs, plantedReplicationBugsOf } from './planted-bugs.ts';
 import { Horizon } from './horizon.ts';
 import { IncomingStream } from './follower/incoming-stream.ts';
-import { LEADER_LIMITS } from './codec/limits.ts';
-import { type StreamMark, stopped } from './marks.ts';
+import { REPLICATION_LIMITS } from './codec/limits.ts';
+import { type PersistedStreamState, detachedFromStream } from './persisted-state.ts';
 import { Outbox } from './outbox.ts';
 import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { Placement, Replica } from './replica.ts';
@@ -46,11 +46,11 @@ export const LEADER_OPTIONS: LeaderOptions = {
   backlogBytes: 256 * 1024,
   backlogReviewMs: 1000,
   missedKeysBytes: 64 * 1024 * 1024,
-  commandNames: 4096,
+  maxRequestIds: 4096,
   replyBytes: 4 * 1024 * 1024,
   retryMs: 5000,
   allReplyBytes: 64 * 1024 * 1024,
-  messageBytes: LEADER_LIMITS.changesBytes,
+  messageBytes: REPLICATION_LIMITS.changesBytes,
 };
 
 export type PacedWork = 'catch-up' | 'hints';
@@ -58,7 +58,7 @@ export type PacedWork = 'catch-up' | 'hints';
 export interface ProtocolParts {
   readonly node: number;
   readonly boot: number;
-  readonly copies: Copies;
+  readonly store: ReplicaStore;
   readonly options: LeaderOptions;
   readonly probe: Probe;
   /** Returns a hybrid logical clock timestamp greater than any that this node has issued or seen. */
@@ -67,7 +67,7 @@ export interface ProtocolParts {
   /**
    * The number of times that this process has restarted the replication protocol because a write to disk was rejected.
    */
-  readonly begunAgain?: number;
+  readonly restartCount?: number;
   /**
    * Called when a local replica's catch-up ends: with no changes (`equal`), with changes (`complete`), or because its
    * full copy was interrupted (`aborted`).
@@ -81,9 +81,9 @@ export interface ProtocolParts {
    * Starts to compare the local replica with a follower's, to find the key ranges that differ. If this function is
    * omitted, all key ranges are treated as different.
    */
-  readonly compare?: (partition: number, follower: number) => Comparison;
+  readonly compare?: (partition: number, follower: number) => ReplicaComparison;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
-  readonly tables?: Tables;
+  readonly tables?: TableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
   readonly pace?: (kind: PacedWork, work: () => void) => boolean;
   /**
@@ -104,11 +104,11 @@ export interface ProtocolParts {
  * Replication streams are numbered, and the numbers must keep increasing even if the protocol is restarted within one
  * process. Each restart therefore gets a new range of stream numbers. This is the size of that range.
  */
-const STREAMS_EACH = 2 ** 24;
+const STREAMS_PER_RESTART = 2 ** 24;
 
-export const ALL_DIFFERS: Comparison = { differing: 'all' };
+export const ALL_RANGES_DIFFER: ReplicaComparison = { differing: 'all' };
 
-const NO_TABLES: Tables = {
+const NO_TABLES: TableTransferHost = {
   suit: () => false,
   send: () => ({ hasBegun: false, left: 'failed' }),
   isInstalling: () => false,
@@ -125,16 +125,16 @@ export class ProtocolContext {
   readonly node: number;
   /** The node's boot number. It is greater than in any earlier start of the node, even one on another disk. */
   readonly boot: number;
-  readonly copies: Copies;
+  readonly store: ReplicaStore;
   readonly options: LeaderOptions;
   readonly probe: Probe;
   readonly stamp: () => number;
   readonly onCatchUp: ProtocolParts['onCatchUp'];
   readonly onElection: ProtocolParts['onElection'];
   readonly isDamaged: (partition: number) => boolean;
-  readonly compare: (partition: number, follower: number) => Comparison;
+  readonly compare: (partition: number, follower: number) => ReplicaComparison;
   readonly pace: (kind: PacedWork, work: () => void) => boolean;
-  readonly tables: Tables;
+  readonly tables: TableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly wake: () => void;
   readonly busy: BusyNodes;
@@ -146,7 +146,7 @@ export class ProtocolContext {
   avoided: ReadonlySet<number> = new Set();
   /** See `ReplicaMaintenance.freeze`. */
   isFrozen: (partition: number) => boolean = () => false;
-  readonly flaws: Flaws;
+  readonly flaws: PlantedReplicationBugs;
   readonly replicas: Map<number, Replica> = new Map();
   /**
    * The replicas whose lists of recently changed keys `BacklogKeeper` must trim periodically. A replica is added when
@@ -164,7 +164,7 @@ export class ProtocolContext {
    * committed append. There is a single sequence for all the partitions that this node leads, and for all their
    * followers.
    */
-  readonly ownStream: StreamMark;
+  readonly ownStream: PersistedStreamState;
   /** The monotonic time at which the host node's current call into the protocol began. */
   nowMs = 0;
   /** Whether any local replica may be without a leader. While this is false, timer ticks skip the election timeouts. */
@@ -187,10 +187,10 @@ export class ProtocolContext {
   readonly streamsBefore: number;
 
   constructor(parts: ProtocolParts) {
-    const { node, boot, copies, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, begunAgain = 0 } = parts;
+    const { node, boot, store, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, restartCount = 0 } = parts;
     const requestLogs = (): RequestLog[] => [...this.replicas.values()].map(({ requests }) => requests);
-    this.replyBudget = new ReplyBudget(options.allReplyBytes, options.commandNames, requestLogs);
-    this.compare = compare ?? (() => ALL_DIFFERS);
+    this.replyBudget = new ReplyBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
+    this.compare = compare ?? (() => ALL_RANGES_DIFFER);
     this.tables = parts.tables ?? NO_TABLES;
     this.pace = parts.pace ?? atOnce;
     this.holdsCommands = parts.holdsCommands ?? (() => false);
@@ -198,7 +198,7 @@ export class ProtocolContext {
     this.busy = parts.busy ?? new BusyNodes();
     this.node = node;
     this.boot = boot;
-    this.copies = copies;
+    this.store = store;
     this.options = options;
     this.outbox = new Outbox(options.messageBytes);
     this.probe = probe;
@@ -206,10 +206,10 @@ export class ProtocolContext {
     this.onCatchUp = onCatchUp;
     this.onElection = parts.onElection;
     this.isDamaged = isDamaged ?? (() => false);
-    this.flaws = flawsOf(probe);
+    this.flaws = plantedReplicationBugsOf(probe);
     this.nowMs = nowMs;
     this.graceEndMs = nowMs + options.leaseMs;
-    this.streamsBefore = begunAgain * STREAMS_EACH;
+    this.streamsBefore = restartCount * STREAMS_PER_RESTART;
     this.ownStream = new IncomingStream(node, { boot, count: this.streamsBefore }).mark;
   }
 
@@ -229,10 +229,10 @@ export class ProtocolContext {
   stopFollowing(replica: Replica, waitMs: number): void {
     if (replica.role.kind === 'follower') replica.role.incoming.rejected.add(replica.partition);
     if (replica.role.kind === 'follower' && replica.role.copying !== undefined) this.onCatchUp?.('aborted');
-    if (!this.flaws.positionRises) replica.copy = stopped(replica.copy);
+    if (!this.flaws.positionRises) replica.copy = detachedFromStream(replica.copy);
     this.mayLackLeaders = true;
     this.wake();
     replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };
-    this.copies.markPartition(replica.partition, replica.mark);
+    this.store.markPartition(replica.partition, replica.mark);
   }
 }

@@ -9,15 +9,15 @@
  * 3. `discard` makes a replica drop a damaged storage block, because it cannot rebuild other replicas while it has one.
  *    This step comes first, and is used only if no better replica is left.
  */
-import type { CopyState } from './marks.ts';
-import { comparePositions, type Position } from './position.ts';
+import type { ReplicaDataStatus } from './persisted-state.ts';
+import { comparePositions, type LogPosition } from './position.ts';
 
 export const RECOVERY_STEPS = ['vote', 'merge', 'discard'] as const;
 export type RecoveryStep = (typeof RECOVERY_STEPS)[number];
 
 export interface ReplicaReport {
-  readonly state: CopyState;
-  readonly position: Position;
+  readonly state: ReplicaDataStatus;
+  readonly position: LogPosition;
   /** The copy has a damaged block that has not been discarded yet. */
   readonly hasDamage: boolean;
 }

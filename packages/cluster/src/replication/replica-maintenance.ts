@@ -7,9 +7,9 @@ import { isCommitted } from './leader/commits.ts';
 import type { ProtocolContext } from './protocol-context.ts';
 import type { Follower } from './follower/follower.ts';
 import type { Leader } from './leader/leader.ts';
-import { type CopyState, positionOf, type QuietSpan } from './marks.ts';
-import type { Repair } from './leader/outgoing-stream.ts';
-import { NOWHERE, type Position } from './position.ts';
+import { type ReplicaDataStatus, positionOf, type UnchangedLogRange } from './persisted-state.ts';
+import type { RepairMode } from './leader/outgoing-stream.ts';
+import { ZERO_POSITION, type LogPosition } from './position.ts';
 import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
 import { compareTerms, type Term } from './term.ts';
 
@@ -33,7 +33,7 @@ export class ReplicaMaintenance {
   }
 
   /** Undefined if the partition has no local replica. */
-  stateOf(partition: number): CopyState | undefined {
+  stateOf(partition: number): ReplicaDataStatus | undefined {
     return this.#context.replicas.get(partition)?.copy.state;
   }
 
@@ -99,7 +99,7 @@ export class ReplicaMaintenance {
    * position, and the highest election term that it has promised.
    */
   discard(partition: number): void {
-    const { copies, replicas } = this.#context;
+    const { store, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined) return;
     this.#leader.stepDown(replica);
@@ -108,7 +108,7 @@ export class ReplicaMaintenance {
     // A complete replica becomes `damaged`, and can still vote by comparing log positions. A replica in state `old`
     // (restored, or written by an earlier release) has no log position, so it becomes `empty` and cannot vote.
     replica.copy = { ...replica.copy, state: state === 'whole' ? 'damaged' : state === 'old' ? 'empty' : state };
-    copies.markPartition(partition, replica.mark);
+    store.markPartition(partition, replica.mark);
     this.#follower.acknowledgeAgain();
   }
 
@@ -121,7 +121,7 @@ export class ReplicaMaintenance {
    * The configuration version and the caught-up replicas (voting or not) of a partition that this node leads and
    * serves.
    */
-  servedOf(partition: number): { readonly placement: number; readonly caughtUp: readonly number[] } | undefined {
+  leaderReportOf(partition: number): { readonly placement: number; readonly caughtUp: readonly number[] } | undefined {
     const state = this.#leader.byPartition.get(partition);
     if (state?.serves !== true) return undefined;
     const caughtUp = state.replica.placement.replicas
@@ -135,8 +135,8 @@ export class ReplicaMaintenance {
    * The ranges are saved at shutdown. After a restart, a replica whose position is in the range is known to have missed
    * no change, and needs no full copy.
    */
-  get quietSpans(): Map<number, QuietSpan> {
-    const spans = new Map<number, QuietSpan>();
+  get quietSpans(): Map<number, UnchangedLogRange> {
+    const spans = new Map<number, UnchangedLogRange>();
     for (const { partition, placement, quietSpan } of this.#context.replicas.values()) {
       if (quietSpan !== undefined && placement.replicas.length > 1) spans.set(partition, quietSpan);
     }
@@ -144,8 +144,8 @@ export class ReplicaMaintenance {
   }
 
   /** The log position of the last change, committed or not, of each complete local replica. */
-  get lastChanges(): Map<number, Position> {
-    const positions = new Map<number, Position>();
+  get lastChanges(): Map<number, LogPosition> {
+    const positions = new Map<number, LogPosition>();
     for (const { backlog, copy, partition } of this.#context.replicas.values()) {
       if (copy.state === 'whole') positions.set(partition, backlog.lastChange);
     }
@@ -170,14 +170,14 @@ export class ReplicaMaintenance {
    * Whether the replica may install table files from the leader. This requires that the full copy which began with the
    * given term and append number is still running, and that the local records may be discarded.
    */
-  takesTables(partition: number, term: Term, append: number): boolean {
+  canInstallTables(partition: number, term: Term, append: number): boolean {
     const replica = this.#context.replicas.get(partition);
     if (replica?.role.kind !== 'follower' || compareTerms(replica.role.term, term) !== 0) return false;
     return replica.role.copying?.firstAppend === append && ['empty', 'behind'].includes(replica.copy.state);
   }
 
   /** Repairs a caught-up follower whose records were found to differ from the leader's. */
-  repair(partition: number, follower: number, how: Repair): void {
+  repair(partition: number, follower: number, how: RepairMode): void {
     this.#leader.diverged(partition, follower, how);
   }
 
@@ -193,7 +193,7 @@ export class ReplicaMaintenance {
    * valid for the replica's current state.
    */
   recover(partition: number, step: RecoveryStep): boolean {
-    const { copies, isDamaged, nowMs, replicas } = this.#context;
+    const { store, isDamaged, nowMs, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined || isDamaged(partition) !== (step === 'discard')) return false;
     if (step === 'discard') {
@@ -204,15 +204,15 @@ export class ReplicaMaintenance {
     if (state === 'whole' || state === 'old' || replica.role.kind !== 'leaderless') return false;
     replica.copy = {
       state: step === 'merge' ? 'old' : 'behind',
-      at: NOWHERE,
-      commit: NOWHERE,
+      at: ZERO_POSITION,
+      commit: ZERO_POSITION,
       horizon,
       stream: undefined,
     };
-    replica.backlog = new Backlog(copies, NOWHERE);
+    replica.backlog = new Backlog(store, ZERO_POSITION);
     replica.base = 0;
     replica.role.dueMs = nowMs + MERGE_AFTER_MS;
-    copies.markPartition(partition, replica.mark);
+    store.markPartition(partition, replica.mark);
     return true;
   }
 }

@@ -15,12 +15,18 @@
  */
 import { assert } from '@torc/base/assert';
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
-import type { Backlog, BacklogEntry, History } from './backlog.ts';
-import type { Changes, Keys } from './changes.ts';
+import type { Backlog, BacklogEntry, BacklogHistory } from './backlog.ts';
+import type { Changes, EncodedKeys } from './changes.ts';
 import { type RequestLimits, RequestLog } from './request-log.ts';
-import { commitOf, type Copy, type PartitionMark, type QuietSpan, stopped } from './marks.ts';
-import type { AppendRequest, Inventory } from './messages.ts';
-import { comparePositions, NOWHERE, type Position } from './position.ts';
+import {
+  commitPositionOf,
+  type ReplicaDataState,
+  type PersistedPartitionState,
+  type UnchangedLogRange,
+  detachedFromStream,
+} from './persisted-state.ts';
+import type { ReplicatedRequest, ReplicaInventory } from './messages.ts';
+import { comparePositions, ZERO_POSITION, type LogPosition } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 import type { IncomingStream } from './follower/incoming-stream.ts';
 import type { LeaderState } from './leader/leader-state.ts';
@@ -38,17 +44,17 @@ export interface Placement {
 
 export type Role =
   | { readonly kind: 'leaderless'; dueMs: number }
-  | { readonly kind: 'candidate'; readonly term: Term; readonly votes: Map<number, Inventory>; dueMs: number }
+  | { readonly kind: 'candidate'; readonly term: Term; readonly votes: Map<number, ReplicaInventory>; dueMs: number }
   | { readonly kind: 'leader'; readonly state: LeaderState }
   | {
       readonly kind: 'follower';
       readonly incoming: IncomingStream;
       readonly term: Term;
-      readonly copying: Copying | undefined;
+      readonly copying: FullCopyProgress | undefined;
     };
 
 /** A full copy in progress, at the follower. */
-export interface Copying {
+export interface FullCopyProgress {
   readonly firstAppend: number;
   /**
    * The records of the full copy that have arrived so far. They are buffered here when the replica's existing data must
@@ -63,15 +69,27 @@ export interface Copying {
   readonly recent: Backlog;
 }
 
-export const OLD_COPY: Copy = { state: 'old', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
+export const RESTORED_REPLICA_STATE: ReplicaDataState = {
+  state: 'old',
+  at: ZERO_POSITION,
+  commit: ZERO_POSITION,
+  horizon: 0,
+  stream: undefined,
+};
 
-export const EMPTY_COPY: Copy = { state: 'empty', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
+export const EMPTY_REPLICA_STATE: ReplicaDataState = {
+  state: 'empty',
+  at: ZERO_POSITION,
+  commit: ZERO_POSITION,
+  horizon: 0,
+  stream: undefined,
+};
 
 export class Replica {
   readonly partition: number;
   placement: Placement;
   promised: Term = NO_TERM;
-  copy: Copy = EMPTY_COPY;
+  copy: ReplicaDataState = EMPTY_REPLICA_STATE;
   /**
    * A hash of the records that this replica had at startup, or 0 if unknown. If two replicas have the same hash, they
    * can differ only in the keys changed since startup. It is used only for replicas in state `old`, whose data was
@@ -133,12 +151,17 @@ export class Replica {
     role.incoming.replicating.set(this.partition, this.backlog);
   }
 
-  restore(mark: PartitionMark, backlog: readonly BacklogEntry[], quiet?: QuietSpan, history?: History): void {
+  restore(
+    mark: PersistedPartitionState,
+    backlog: readonly BacklogEntry[],
+    quiet?: UnchangedLogRange,
+    history?: BacklogHistory,
+  ): void {
     const { commit, state } = mark.copy;
     const isQuiet = state === 'whole' && quiet !== undefined && comparePositions(commit, quiet.upTo) <= 0;
     this.promised = mark.promised;
     this.highestSeen = mark.promised;
-    this.copy = stopped(mark.copy);
+    this.copy = detachedFromStream(mark.copy);
     const last = isQuiet && comparePositions(quiet.from, commit) < 0 ? quiet.from : commit;
     this.backlog.restore(last, state === 'whole' ? history : undefined);
     for (const { at, changes } of backlog) this.backlog.add(at, changes);
@@ -148,12 +171,12 @@ export class Replica {
    * The range of log positions in which the partition's data did not change: from its last change to its commit
    * position. Undefined if that range is empty or the replica's data is incomplete.
    */
-  get quietSpan(): QuietSpan | undefined {
-    const [from, upTo] = [this.backlog.lastChange, commitOf(this.copy)];
+  get quietSpan(): UnchangedLogRange | undefined {
+    const [from, upTo] = [this.backlog.lastChange, commitPositionOf(this.copy)];
     return this.copy.state === 'whole' && comparePositions(from, upTo) < 0 ? { from, upTo } : undefined;
   }
 
-  get mark(): PartitionMark {
+  get mark(): PersistedPartitionState {
     return { promised: this.promised, copy: this.copy };
   }
 
@@ -166,8 +189,8 @@ export class Replica {
   }
 
   /** Returns the keys changed after the last log position that is known to be committed. */
-  tail(): Keys[] {
-    return this.backlog.after(commitOf(this.copy));
+  tail(): EncodedKeys[] {
+    return this.backlog.after(commitPositionOf(this.copy));
   }
 
   holds(node: number): boolean {
@@ -194,16 +217,16 @@ export class Replica {
    * `backlogBytes`.
    */
   trim(backlogBytes: number): void {
-    if (this.backlog.sizeBytes > backlogBytes) this.backlog.trim(commitOf(this.copy), backlogBytes);
+    if (this.backlog.sizeBytes > backlogBytes) this.backlog.trim(commitPositionOf(this.copy), backlogBytes);
   }
 
   /**
    * Records the id and reply of a forwarded request that has run, so that a retry of it can be recognized. Evicts the
    * oldest ids and replies if `limits` are exceeded.
    */
-  logRequest({ id, reply }: AppendRequest, at: Position, stamp: number, limits: RequestLimits): void {
+  logRequest({ id, reply }: ReplicatedRequest, at: LogPosition, stamp: number, limits: RequestLimits): void {
     this.requests.add(id, at, stamp, reply);
-    this.requests.trim(limits.commandNames, limits.replyBytes, stamp - limits.retryMs * STAMPS_PER_MS);
+    this.requests.trim(limits.maxRequestIds, limits.replyBytes, stamp - limits.retryMs * STAMPS_PER_MS);
   }
 
   /**

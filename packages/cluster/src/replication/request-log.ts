@@ -12,11 +12,11 @@
  * 5. A node keeps up to a million ids. They are stored in a typed array, because objects would cause long GC pauses.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import type { RequestId, KeptReply, LoggedRequest } from './messages.ts';
-import { comparePositions, type Position } from './position.ts';
+import type { RequestId, SavedReply, LoggedRequest } from './messages.ts';
+import { comparePositions, type LogPosition } from './position.ts';
 import type { Term } from './term.ts';
 
-export const NO_REPLY: KeptReply = new Uint8Array(0);
+export const NO_REPLY: SavedReply = new Uint8Array(0);
 
 /**
  * Each logged request takes six consecutive numbers in a typed array; these are the offsets of its fields. The field at
@@ -38,11 +38,11 @@ const NO_ROWS = new Float64Array(0);
  */
 export type EarlierAttempt =
   | { readonly was: 'new' | 'lost' }
-  | { readonly was: 'done'; readonly at: Position; readonly reply: KeptReply };
+  | { readonly was: 'done'; readonly at: LogPosition; readonly reply: SavedReply };
 
 export interface RequestLimits {
   /** Maximum number of request ids kept per partition. */
-  readonly commandNames: number;
+  readonly maxRequestIds: number;
   /** Maximum total size of the replies kept per partition. */
   readonly replyBytes: number;
   /** How long a reply is exempt from both limits. */
@@ -81,12 +81,12 @@ export class RequestLog {
     return this.#replies.end - this.#replyAt(this.#firstReply);
   }
 
-  /** The memory of the replies, and of the ids beyond the usual limit of `most`. */
-  excessBytes(most: number): number {
-    return this.replyBytes + Math.max(0, this.#count - most) * REQUEST_BYTES;
+  /** The memory of the replies, and of the ids beyond the usual limit of `max`. */
+  excessBytes(max: number): number {
+    return this.replyBytes + Math.max(0, this.#count - max) * REQUEST_BYTES;
   }
 
-  add({ node, boot, count }: RequestId, { term, number }: Position, stamp: number, reply: KeptReply): void {
+  add({ node, boot, count }: RequestId, { term, number }: LogPosition, stamp: number, reply: SavedReply): void {
     const at = this.#count * FIELDS;
     if (at === this.#rows.length) {
       const larger = new Float64Array((this.#count + (this.#count >> 2) + 16) * FIELDS);
@@ -107,7 +107,7 @@ export class RequestLog {
   }
 
   /** Lists the requests after a log position. Only the newest `replyBytes` of their replies are included. */
-  after(position: Position, replyBytes: number = Number.POSITIVE_INFINITY): LoggedRequest[] {
+  after(position: LogPosition, replyBytes: number = Number.POSITIVE_INFINITY): LoggedRequest[] {
     const requests: LoggedRequest[] = [];
     for (let row = this.#firstAfter(position); row < this.#count; row += 1) {
       const id = { node: this.#field(row, NODE), boot: this.#field(row, BOOT), count: this.#field(row, COUNT) };
@@ -122,7 +122,7 @@ export class RequestLog {
    * `since` is the timestamp from which the leader's request log is complete. This log can no longer count as complete
    * before that time.
    */
-  replaceAfter(commit: Position, at: Position, requests: readonly LoggedRequest[], since: number): void {
+  replaceAfter(commit: LogPosition, at: LogPosition, requests: readonly LoggedRequest[], since: number): void {
     const kept = this.#firstAfter(commit);
     const endBytes = this.#replyAt(kept);
     this.#replies.end = Math.max(endBytes, 0);
@@ -146,21 +146,21 @@ export class RequestLog {
   }
 
   /** Evicts the oldest ids and replies that exceed the limits, up to the first reply from `recentStamp` or later. */
-  trim(most: number, replyBytes: number, recentStamp: number = Number.POSITIVE_INFINITY): void {
+  trim(max: number, replyBytes: number, recentStamp: number = Number.POSITIVE_INFINITY): void {
     while (this.#firstRecent < this.#count && !this.#hasReplySince(this.#firstRecent, recentStamp)) {
       this.#firstRecent += 1;
     }
-    const kept = Math.min(Math.max(most, this.#count - this.#firstRecent), MAX_EXCESS * most);
+    const kept = Math.min(Math.max(max, this.#count - this.#firstRecent), MAX_EXCESS * max);
     if (this.#count - kept >= kept / 4) this.#drop(this.#count - kept);
     this.#trimReplies(Math.max(replyBytes, this.#replies.end - this.#replyAt(this.#firstRecent)));
   }
 
-  /** Evicts the oldest ids and replies, whatever their age, until `excessBytes(most)` is at most `maxBytes`. */
-  shrink(most: number, maxBytes: number): void {
+  /** Evicts the oldest ids and replies, whatever their age, until `excessBytes(max)` is at most `maxBytes`. */
+  shrink(max: number, maxBytes: number): void {
     const bytesFrom = (row: number): number =>
-      this.#replies.end - this.#replyAt(Math.max(row, this.#firstReply)) + (this.#count - row - most) * REQUEST_BYTES;
+      this.#replies.end - this.#replyAt(Math.max(row, this.#firstReply)) + (this.#count - row - max) * REQUEST_BYTES;
     let first = 0;
-    while (this.#count - first > most && bytesFrom(first) > maxBytes) first += 1;
+    while (this.#count - first > max && bytesFrom(first) > maxBytes) first += 1;
     if (first > 0) this.#drop(first);
     this.#trimReplies(maxBytes);
   }
@@ -184,8 +184,8 @@ export class RequestLog {
       replies.bytes = replies.bytes.slice(0, 2 * replies.end);
   }
 
-  keepNewest(most: number): void {
-    if (this.#count > most) this.#drop(this.#count - most);
+  keepNewest(max: number): void {
+    if (this.#count > max) this.#drop(this.#count - max);
   }
 
   /** Fills this log, which must be empty, from another. */
@@ -210,17 +210,17 @@ export class RequestLog {
     this.#terms = this.#terms.slice(first).map(({ term, row }) => ({ term, row: Math.max(row - count, 0) }));
   }
 
-  #firstAfter(position: Position): number {
+  #firstAfter(position: LogPosition): number {
     let row = this.#count;
     while (row > 0 && comparePositions(this.#positionOf(row - 1), position) > 0) row -= 1;
     return row;
   }
 
-  #positionOf(row: number): Position {
+  #positionOf(row: number): LogPosition {
     return { term: this.#terms.findLast((first) => first.row <= row)?.term as Term, number: this.#field(row, NUMBER) };
   }
 
-  #replyOf(row: number): KeptReply {
+  #replyOf(row: number): SavedReply {
     return row < this.#firstReply ? NO_REPLY : this.#replies.bytes.slice(this.#replyAt(row), this.#replyAt(row + 1));
   }
 

@@ -8,13 +8,13 @@
  * with a single leader, both before and after those splits. The partition of an unsharded database is never split, and
  * is a single range.
  */
-import { indexInClass, isUnsharded, PARTITION_NUMBERS } from './partition-number.ts';
+import { indexInClass, isUnsharded, PARTITION_NUMBER_LIMIT } from './partition-number.ts';
 import { MAX_PARTITION_BITS } from './partitions.ts';
 
 export const PARTITIONS_PER_MEMBER = 16;
 
 /** The lowest range id. It is above every partition number, so that the two are never confused. */
-const FIRST_ARC = PARTITION_NUMBERS;
+const FIRST_RANGE_ID = PARTITION_NUMBER_LIMIT;
 
 interface Size {
   readonly partitionBits: number;
@@ -22,13 +22,16 @@ interface Size {
 }
 
 /** Returns the base-2 logarithm of the number of partitions that the ring should have. */
-export function wantedBits({ members, partitionBits }: Size, perMember: number = PARTITIONS_PER_MEMBER): number {
+export function targetPartitionBits(
+  { members, partitionBits }: Size,
+  perMember: number = PARTITIONS_PER_MEMBER,
+): number {
   const enough = Math.ceil(Math.log2(perMember * members.length));
   return Math.max(partitionBits, Math.min(enough, MAX_PARTITION_BITS));
 }
 
 /** Returns the partitions that result from splitting one partition `doublings` times, in key order. */
-export function partsOf(partition: number, doublings: number): number[] {
+export function childPartitionsOf(partition: number, doublings: number): number[] {
   if (isUnsharded(partition)) return [partition];
   const index = indexInClass(partition);
   const first = partition - index + (index << doublings);
@@ -36,22 +39,22 @@ export function partsOf(partition: number, doublings: number): number[] {
 }
 
 /** Returns the id of the hash range that a partition covers, in a ring of 2^`bits` partitions. */
-export function arcOf(partition: number, bits: number): number {
-  return FIRST_ARC + partition + (isUnsharded(partition) ? 0 : 1 << bits);
+export function rangeIdOf(partition: number, bits: number): number {
+  return FIRST_RANGE_ID + partition + (isUnsharded(partition) ? 0 : 1 << bits);
 }
 
-export function isArc(number: number): boolean {
-  return number >= FIRST_ARC;
+export function isRangeId(number: number): boolean {
+  return number >= FIRST_RANGE_ID;
 }
 
 /**
  * Returns the partition that contains a hash range, in a ring of 2^`bits` partitions; `undefined` if the range
  * spans several.
  */
-export function partitionOfArc(arc: number, bits: number): number | undefined {
-  if (isUnsharded(arc)) return arc - FIRST_ARC;
-  const sized = indexInClass(arc);
-  const arcBits = 31 - Math.clz32(sized);
-  if (arcBits < bits) return undefined;
-  return arc - FIRST_ARC - sized + ((sized - (1 << arcBits)) >>> (arcBits - bits));
+export function partitionOfRange(rangeId: number, bits: number): number | undefined {
+  if (isUnsharded(rangeId)) return rangeId - FIRST_RANGE_ID;
+  const sized = indexInClass(rangeId);
+  const rangeBits = 31 - Math.clz32(sized);
+  if (rangeBits < bits) return undefined;
+  return rangeId - FIRST_RANGE_ID - sized + ((sized - (1 << rangeBits)) >>> (rangeBits - bits));
 }

@@ -11,7 +11,7 @@ const CLASS_SHIFT = 16;
 const UNSHARDED = 1 << 15;
 
 /** Every partition number is below this, because a topology has at most 64 placement classes. */
-export const PARTITION_NUMBERS: number = 64 << CLASS_SHIFT;
+export const PARTITION_NUMBER_LIMIT: number = 64 << CLASS_SHIFT;
 
 /** Returns the number of the partition with index 0 in a placement class. The others follow consecutively. */
 export function firstPartitionOf(classIndex: number, isUnshardedClass = false): number {

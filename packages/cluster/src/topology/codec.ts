@@ -10,20 +10,20 @@ import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import { readAscii, readList, readName, writeName } from './codec-fields.ts';
-import { faultsOf } from './faults.ts';
-import { readGrowth, writeGrowth } from './growth-codec.ts';
+import { validationErrorsOf } from './validation.ts';
+import { readMembershipSections, writeMembershipSections } from './membership-codec.ts';
 import { LIMITS } from './limits.ts';
 import {
-  canGrow,
-  isAgreed,
+  allowsMembershipChanges,
+  usesTopologyVoting,
   LAYOUT_CHANGE_FORMAT,
   partitionCountOf,
   UNSHARDED_FORMAT,
   type Bucket,
-  type DcCopies,
+  type DcReplicaCount,
   type Member,
   type MemberState,
-  type PastChange,
+  type TopologyHistoryEntry,
   type PlacedClass,
   type Placement,
   type PlacedReplica,
@@ -73,8 +73,8 @@ export function encodeTopology(topology: Topology): Uint8Array {
     writer.u8(topology.classes.findIndex((one) => one.name === placementClass));
     writeName(writer, name);
   }
-  if (isAgreed(topology)) writeHistory(writer, topology.history ?? []);
-  if (canGrow(topology)) writeGrowth(writer, topology, places);
+  if (usesTopologyVoting(topology)) writeHistory(writer, topology.history ?? []);
+  if (allowsMembershipChanges(topology)) writeMembershipSections(writer, topology, places);
   writer.u32(crc32c(writer.bytes, 0, writer.end));
   return writer.bytes.slice(0, writer.end);
 }
@@ -92,12 +92,12 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   const sum = readU32(bytes, bytes.length - CRC_BYTES);
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('topology checksum mismatch');
   const body = readBody(reader);
-  const whole = canGrow(body) ? readGrowth(reader, body) : body;
+  const whole = allowsMembershipChanges(body) ? readMembershipSections(reader, body) : body;
   const topology: Topology = version >= COLLECTIONS_VERSION ? { ...whole, allowsCollections: true } : whole;
   if (version !== versionOf(topology))
     throw new CodecError('malformed topology: the version in its header does not match its contents');
   if (!reader.isDone) throw new CodecError(`unexpected data after the topology, at byte ${reader.at}`);
-  const faults = faultsOf(topology);
+  const faults = validationErrorsOf(topology);
   if (faults.length > 0) throw new CodecError(`invalid topology: ${faults.slice(0, 3).join('; ')}`);
   return topology;
 }
@@ -106,7 +106,7 @@ function versionOf(topology: Topology): number {
   if (topology.allowsCollections === true)
     return topology.formatNumber >= LAYOUT_CHANGE_FORMAT ? VERSION : COLLECTIONS_VERSION;
   if (topology.formatNumber >= UNSHARDED_FORMAT) return 4;
-  return canGrow(topology) ? 3 : isAgreed(topology) ? 2 : 1;
+  return allowsMembershipChanges(topology) ? 3 : usesTopologyVoting(topology) ? 2 : 1;
 }
 
 function readBody(reader: ByteReader): Topology {
@@ -119,12 +119,12 @@ function readBody(reader: ByteReader): Topology {
   const voters = readList(reader, reader.u8(), () => reader.u32());
   const classes = readList(reader, reader.u8(), () => readClass(reader, partitionBits, members));
   const buckets = readList(reader, reader.u16(), () => readBucket(reader, classes));
-  const history = isAgreed({ formatNumber }) ? readList(reader, reader.u8(), () => readChange(reader)) : [];
+  const history = usesTopologyVoting({ formatNumber }) ? readList(reader, reader.u8(), () => readChange(reader)) : [];
   const body = { clusterId, formatNumber, epoch, partitionBits, nextActor, members, voters, classes, buckets };
   return history.length === 0 ? body : { ...body, history };
 }
 
-function writeHistory(writer: ByteWriter, history: readonly PastChange[]): void {
+function writeHistory(writer: ByteWriter, history: readonly TopologyHistoryEntry[]): void {
   writer.u8(history.length);
   for (const { epoch, wallMs, by, text } of history) {
     writer.u53(epoch);
@@ -134,7 +134,7 @@ function writeHistory(writer: ByteWriter, history: readonly PastChange[]): void 
   }
 }
 
-function readChange(reader: ByteReader): PastChange {
+function readChange(reader: ByteReader): TopologyHistoryEntry {
   const [epoch, wallMs, by] = [reader.u53(), reader.u53(), readName(reader)];
   return { epoch, wallMs, by, text: readAscii(reader, reader.u8()) };
 }
@@ -156,11 +156,11 @@ function readMember(reader: ByteReader): Member {
 
 function writeClass(writer: ByteWriter, placed: PlacedClass, places: ReadonlyMap<number, number>): void {
   writeName(writer, placed.name);
-  writer.u8(placed.copies);
-  writer.u8(placed.copiesByDc.length);
-  for (const { dc, copies } of placed.copiesByDc) {
+  writer.u8(placed.replicaCount);
+  writer.u8(placed.replicaCountByDc.length);
+  for (const { dc, replicaCount } of placed.replicaCountByDc) {
     writeName(writer, dc);
-    writer.u8(copies);
+    writer.u8(replicaCount);
   }
   for (const { number, replicas } of placed.placements) {
     writer.u32(number);
@@ -171,11 +171,15 @@ function writeClass(writer: ByteWriter, placed: PlacedClass, places: ReadonlyMap
 
 function readClass(reader: ByteReader, partitionBits: number, members: readonly Member[]): PlacedClass {
   const name = readName(reader);
-  const copies = reader.u8();
-  const copiesByDc = readList(reader, reader.u8(), (): DcCopies => ({ dc: readName(reader), copies: reader.u8() }));
+  const replicaCount = reader.u8();
+  const replicaCountByDc = readList(
+    reader,
+    reader.u8(),
+    (): DcReplicaCount => ({ dc: readName(reader), replicaCount: reader.u8() }),
+  );
   // `readList` checks the count against the remaining bytes before allocating; a placement takes at least five bytes.
   const placements = readList(reader, partitionCountOf({ partitionBits }, name), () => readPlacement(reader, members));
-  return { name, copies, copiesByDc, placements };
+  return { name, replicaCount, replicaCountByDc, placements };
 }
 
 function stateOf({ rebuilding, counted, survivor }: PlacedReplica): number {

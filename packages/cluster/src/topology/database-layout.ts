@@ -4,7 +4,7 @@
  *
  * A database is *closed* while its layout changes: no member accepts commands for its keys.
  */
-import { edited } from './edits.ts';
+import { withNextEpoch } from './edits.ts';
 import { labelOf, withLabel } from './labels.ts';
 import { type Topology, UNSHARDED_CLASS } from './topology.ts';
 
@@ -14,7 +14,7 @@ export type Layout = (typeof LAYOUTS)[number];
 /** The label that lists the closed databases. Its value is their numbers, `@` and the owner, as in `3 4@1.5123`. */
 const CLOSED = 'databases-closed';
 
-export interface Closure {
+export interface ClosedDatabases {
   readonly databases: readonly number[];
   /** Identifies the layout change that may reopen the databases. */
   readonly owner: string;
@@ -41,15 +41,15 @@ export function withLayout(topology: Topology, databases: readonly number[], lay
   const placementClass = layout === 'unsharded' ? UNSHARDED_CLASS : (topology.classes[0]?.name ?? '');
   const changes = (db: number): boolean => databases.includes(db) && layoutOf(topology, db) !== layout;
   const buckets = topology.buckets.map((bucket) => (changes(bucket.db) ? { ...bucket, placementClass } : bucket));
-  return edited(topology, { buckets });
+  return withNextEpoch(topology, { buckets });
 }
 
-export function closureOf(topology: Topology): Closure | undefined {
+export function closedDatabasesOf(topology: Topology): ClosedDatabases | undefined {
   const [databases, owner = ''] = labelOf(topology, CLOSED)?.split('@') ?? [];
   return databases === undefined ? undefined : { databases: databases.split(' ').map(Number), owner };
 }
 
 /** Returns the next topology, in which exactly the databases of `closure` are closed. */
-export function withClosure(topology: Topology, closure: Closure | undefined): Topology {
+export function withClosedDatabases(topology: Topology, closure: ClosedDatabases | undefined): Topology {
   return withLabel(topology, CLOSED, closure && `${closure.databases.join(' ')}@${closure.owner}`);
 }

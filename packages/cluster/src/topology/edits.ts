@@ -3,10 +3,10 @@
  * validated topology with the next epoch, or throws a `TopologyError`. Replicas are edited in `replica-edits.ts`.
  */
 import { MAX_PARTITION_BITS, partitionCount } from '../ring/partitions.ts';
-import { checked } from './faults.ts';
+import { requireValidTopology } from './validation.ts';
 import { LIMITS } from './limits.ts';
 import {
-  canGrow,
+  allowsMembershipChanges,
   memberOf,
   partitionCountOf,
   TopologyError,
@@ -20,7 +20,7 @@ import {
 
 export type NewMember = Omit<Member, 'actor' | 'state'>;
 
-export interface Bootstrap {
+export interface BootstrapOptions {
   readonly clusterId: string;
   readonly formatNumber: number;
   readonly partitionBits: number;
@@ -33,9 +33,9 @@ export interface Bootstrap {
 const NOT_PLACED: Placement = { number: 0, replicas: [] };
 
 /** Creates the first topology of a cluster, with one member and no replicas. */
-export function bootstrap({ member, classes, buckets, ...head }: Bootstrap): Topology {
+export function bootstrap({ member, classes, buckets, ...head }: BootstrapOptions): Topology {
   const count = partitionCount(head.partitionBits);
-  return checked({
+  return requireValidTopology({
     ...head,
     epoch: 1,
     nextActor: 2,
@@ -47,8 +47,8 @@ export function bootstrap({ member, classes, buckets, ...head }: Bootstrap): Top
 }
 
 /** Applies `change`, increments the epoch and validates the result. */
-export function edited(topology: Topology, change: Partial<Topology>): Topology {
-  return checked({ ...topology, ...change, epoch: topology.epoch + 1 });
+export function withNextEpoch(topology: Topology, change: Partial<Topology>): Topology {
+  return requireValidTopology({ ...topology, ...change, epoch: topology.epoch + 1 });
 }
 
 /** Adds a member in state `joining`, with a new numeric id (`actor`). */
@@ -56,7 +56,7 @@ export function addMember(topology: Topology, member: NewMember): Topology {
   const actor = topology.nextActor;
   if (actor > LIMITS.actor) throw new TopologyError('cannot add a member: the ring has no numeric node ids left');
   const members: readonly Member[] = [...topology.members, { ...member, actor, state: 'joining' }];
-  return edited(topology, { members, nextActor: actor + 1 });
+  return withNextEpoch(topology, { members, nextActor: actor + 1 });
 }
 
 /** Changes the state, weight or location of a member. Its name and numeric id cannot change. */
@@ -67,7 +67,7 @@ export function changeMember(
 ): Topology {
   if (memberOf(topology, actor) === undefined) throw new TopologyError(`actor ${actor} is not a member`);
   const members = topology.members.map((member) => (member.actor === actor ? { ...member, ...change } : member));
-  return edited(topology, { members });
+  return withNextEpoch(topology, { members });
 }
 
 /** Removes a member, which must hold no replicas and must not be a voter. Its numeric id is never reused. */
@@ -83,11 +83,11 @@ export function removeMember(topology: Topology, actor: number): Topology {
     throw new TopologyError(
       `${member.id} still holds replicas of placement class ${held.name} (a replication group of databases)`,
     );
-  return edited(topology, { members: topology.members.filter((one) => one !== member) });
+  return withNextEpoch(topology, { members: topology.members.filter((one) => one !== member) });
 }
 
 export function setVoters(topology: Topology, voters: readonly number[]): Topology {
-  return edited(topology, { voters: sortedBy(voters, (actor) => actor) });
+  return withNextEpoch(topology, { voters: sortedBy(voters, (actor) => actor) });
 }
 
 /**
@@ -106,13 +106,13 @@ export function votersAmong(actors: readonly number[]): readonly number[] {
  * There is no edit that removes a class. If a class were removed and created again, the configuration versions of its
  * partitions would restart at 0.
  */
-export function putClass(topology: Topology, { name, copies, copiesByDc }: PlacementClass): Topology {
+export function putClass(topology: Topology, { name, replicaCount, replicaCountByDc }: PlacementClass): Topology {
   const old = topology.classes.find((one) => one.name === name);
   const placements = old?.placements ?? unplaced(partitionCountOf(topology, name));
   const rest = topology.classes.filter((one) => one !== old);
-  const placed = { name, copies, copiesByDc: sortedBy(copiesByDc, ({ dc }) => dc), placements };
-  const homes = canGrow(topology) ? { homes: old?.homes ?? placements.map(() => []) } : {};
-  return edited(topology, { classes: sortedBy([...rest, { ...placed, ...homes }], (one) => one.name) });
+  const placed = { name, replicaCount, replicaCountByDc: sortedBy(replicaCountByDc, ({ dc }) => dc), placements };
+  const homes = allowsMembershipChanges(topology) ? { homes: old?.homes ?? placements.map(() => []) } : {};
+  return withNextEpoch(topology, { classes: sortedBy([...rest, { ...placed, ...homes }], (one) => one.name) });
 }
 
 /**
@@ -136,7 +136,7 @@ export function doublePartitions(topology: Topology): Topology {
     const homes = one.homes === undefined ? {} : { homes: one.homes.flatMap(split) };
     return { ...one, placements, ...homes };
   });
-  return edited(topology, { partitionBits, classes });
+  return withNextEpoch(topology, { partitionBits, classes });
 }
 
 /**
@@ -149,8 +149,8 @@ export function skipEpochs(topology: Topology, count: number): Topology {
     ...one,
     placements: one.placements.map(({ number, replicas }) => ({ number: number === 0 ? 0 : number + count, replicas })),
   }));
-  const nextActor = topology.nextActor + (canGrow(topology) ? count : 0);
-  return checked({ ...topology, classes, nextActor, epoch: topology.epoch + count });
+  const nextActor = topology.nextActor + (allowsMembershipChanges(topology) ? count : 0);
+  return requireValidTopology({ ...topology, classes, nextActor, epoch: topology.epoch + count });
 }
 
 function unplaced(count: number): readonly Placement[] {

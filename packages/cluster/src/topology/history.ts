@@ -1,20 +1,27 @@
 /** Describes topology changes for the history. It is stored in the topology, so all members show the same entries. */
 import { unshardedDatabases } from './database-layout.ts';
-import { checked } from './faults.ts';
+import { requireValidTopology } from './validation.ts';
 import { labelOf } from './labels.ts';
 import { LIMITS } from './limits.ts';
-import { AGREED_FORMAT, isAgreed, memberOf, type PastChange, type PlacedReplica, type Topology } from './topology.ts';
+import {
+  VOTING_FORMAT,
+  usesTopologyVoting,
+  memberOf,
+  type TopologyHistoryEntry,
+  type PlacedReplica,
+  type Topology,
+} from './topology.ts';
 
-export interface Author extends Pick<PastChange, 'by' | 'wallMs'> {
+export interface ChangeAuthor extends Pick<TopologyHistoryEntry, 'by' | 'wallMs'> {
   /** Text to put at the start of the history entry, before the description of what changed. */
   readonly reason?: string | undefined;
 }
 
 /**
- * Returns `next` with a history entry on how it differs from `last`. The format is raised to `AGREED_FORMAT` if
+ * Returns `next` with a history entry on how it differs from `last`. The format is raised to `VOTING_FORMAT` if
  * necessary, because older formats have no history.
  */
-export function recorded(last: Topology, next: Topology, { by, wallMs, reason }: Author): Topology {
+export function withHistoryEntry(last: Topology, next: Topology, { by, wallMs, reason }: ChangeAuthor): Topology {
   const told = [
     ...(reason === undefined ? [] : [reason]),
     ...formatChanges(last, next),
@@ -27,11 +34,11 @@ export function recorded(last: Topology, next: Topology, { by, wallMs, reason }:
   const text = told.length > LIMITS.changeBytes ? `${told.slice(0, LIMITS.changeBytes - 3)}...` : told;
   const entry = { epoch: next.epoch, wallMs: Math.max(Math.floor(wallMs), 0), by, text: text || 'no changes' };
   const history = [...(last.history ?? []), entry].slice(-LIMITS.history);
-  return checked({ ...next, formatNumber: Math.max(next.formatNumber, AGREED_FORMAT), history });
+  return requireValidTopology({ ...next, formatNumber: Math.max(next.formatNumber, VOTING_FORMAT), history });
 }
 
 function formatChanges(last: Topology, next: Topology): string[] {
-  if (!isAgreed(last)) return ['the voters take over'];
+  if (!usesTopologyVoting(last)) return ['the voters take over'];
   return [
     ...(last.formatNumber === next.formatNumber ? [] : [`format number ${next.formatNumber}`]),
     ...(last.allowsCollections === next.allowsCollections ? [] : ['collections allowed']),
@@ -69,7 +76,7 @@ function memberChanges(last: Topology, next: Topology): string[] {
 
 function layoutChanges(last: Topology, next: Topology): string[] {
   const classesOf = ({ classes }: Topology): string =>
-    JSON.stringify(classes.map(({ name, copies, copiesByDc }) => [name, copies, copiesByDc]));
+    JSON.stringify(classes.map(({ name, replicaCount, replicaCountByDc }) => [name, replicaCount, replicaCountByDc]));
   return [
     ...(last.partitionBits === next.partitionBits ? [] : [`${2 ** next.partitionBits} partitions`]),
     ...(classesOf(last) === classesOf(next) ? [] : ['placement classes changed']),

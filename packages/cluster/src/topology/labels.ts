@@ -2,7 +2,7 @@
  * Labels are cluster-wide settings, stored in the topology as key-value strings. Nodes preserve labels that they do not
  * know, so adding a label does not require a new version of the topology format.
  */
-import { edited } from './edits.ts';
+import { withNextEpoch } from './edits.ts';
 import type { Label, Topology } from './topology.ts';
 
 export function labelOf({ labels = [] }: Topology, key: string): string | undefined {
@@ -13,5 +13,5 @@ export function labelOf({ labels = [] }: Topology, key: string): string | undefi
 export function withLabel(topology: Topology, key: string, value: string | undefined): Topology {
   const others = (topology.labels ?? []).filter((label) => label.key !== key);
   const labels: Label[] = value === undefined ? others : [...others, { key, value }];
-  return edited(topology, { labels: labels.sort((a, b) => (a.key < b.key ? -1 : 1)) });
+  return withNextEpoch(topology, { labels: labels.sort((a, b) => (a.key < b.key ? -1 : 1)) });
 }

@@ -22,13 +22,13 @@ export interface LayoutRequest {
   readonly layout: Layout;
 }
 
-export interface Switch {
+export interface LayoutSwitch {
   readonly db: number;
   /** The placement class to which the database is assigned. */
   readonly to: string;
 }
 
-export interface SwitchAttempt extends Switch {
+export interface SwitchAttempt extends LayoutSwitch {
   /** The epoch at which the attempt began, which identifies it. Only the very next epoch may complete it. */
   readonly epoch: number;
 }
@@ -49,7 +49,7 @@ export function layoutRequestsOf(topology: Topology): LayoutRequest[] {
   });
 }
 
-export function attemptOf(topology: Topology): SwitchAttempt | undefined {
+export function switchAttemptOf(topology: Topology): SwitchAttempt | undefined {
   return parseAttempt(labelOf(topology, ATTEMPT));
 }
 
@@ -71,7 +71,7 @@ export function hasStagingClass({ classes }: Topology): boolean {
 export function layoutLabels(topology: Topology, change: Partial<LayoutState>): Label[] {
   const { requests, attempt, lastSwitch }: LayoutState = {
     requests: layoutRequestsOf(topology),
-    attempt: attemptOf(topology),
+    attempt: switchAttemptOf(topology),
     lastSwitch: lastSwitchOf(topology),
     ...change,
   };
@@ -91,7 +91,7 @@ export function classOfDatabase({ buckets }: Topology, db: number): string {
 }
 
 /** Returns the indexes of the partitions that hold the database if it belongs to this placement class. */
-export function indexesOf(topology: Topology, placementClass: string, db: number): number[] {
+export function partitionIndexesOf(topology: Topology, placementClass: string, db: number): number[] {
   if (placementClass === UNSHARDED_CLASS) return [db];
   return Array.from({ length: partitionCountOf(topology, placementClass) }, (_, index) => index);
 }

@@ -1,12 +1,12 @@
 /** The size limits of a topology, and the characters allowed in its names. Both are part of the format. */
-import { MAX_REPLICAS } from '@torc/base/level';
+import { MAX_REPLICAS } from '@torc/base/consistency-level';
 
 export const LIMITS = {
   members: 4096,
   voters: 5,
   classes: 64,
   /** Maximum replication factor. During a move, a partition may temporarily have one more replica. */
-  copies: 15,
+  replicationFactor: 15,
   replicas: MAX_REPLICAS as number,
   /**
    * The highest database number. Numbers from 0xff00 on are reserved for internal use
@@ -32,12 +32,12 @@ export const LIMITS = {
   placementNumber: 0xffffffff,
 } as const;
 
-/** Whether the text has 1 to `mostBytes` printable ASCII characters. */
-export function isText(text: string, mostBytes: number): boolean {
-  return text.length <= mostBytes && /^[ -~]+$/.test(text);
+/** Whether the text has 1 to `maxBytes` printable ASCII characters. */
+export function isPrintableText(text: string, maxBytes: number): boolean {
+  return text.length <= maxBytes && /^[ -~]+$/.test(text);
 }
 
 /** Whether the text is a valid name: printable ASCII without spaces. */
-export function isName(text: string): boolean {
+export function isValidName(text: string): boolean {
   return text.length <= LIMITS.nameBytes && /^[!-~]+$/.test(text);
 }

@@ -6,7 +6,7 @@
 export const CHANGE_KINDS = ['add', 'remove', 'replace', 'weight', 'rebalance'] as const;
 export const CHANGE_STATES = ['running', 'paused', 'cancelling', 'done', 'cancelled'] as const;
 
-export interface ChangeLine {
+export interface ChangeLogLine {
   readonly wallMs: number;
   /**
    * The message of this entry in a membership change's progress log. It may contain only printable ASCII characters.
@@ -43,9 +43,9 @@ export interface MemberChange {
    * The progress log of this membership change. The first line records the request. Once the change has finished, the
    * last line records its end.
    */
-  readonly log: readonly ChangeLine[];
+  readonly log: readonly ChangeLogLine[];
 }
 
-export function isOpen({ state }: MemberChange): boolean {
+export function isUnfinished({ state }: MemberChange): boolean {
   return state !== 'done' && state !== 'cancelled';
 }

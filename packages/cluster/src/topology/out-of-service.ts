@@ -9,34 +9,34 @@ const DCS_OUT = 'dcs-out';
  * How a data centre was taken out of service. `evacuated`: its replicas move away gradually. `fenced`: they were all
  * removed at once.
  */
-export type DcOut = 'evacuated' | 'fenced';
+export type DcOutOfServiceState = 'evacuated' | 'fenced';
 
 /**
  * Returns the members that an operator has quiesced (temporarily kept from leading). Maps each one's id to the
  * wall-clock time at which that state ends. Clock skew is harmless here, because the end time affects only leadership
  * transfers and whether a spare node replaces the member.
  */
-export function quiescedOf(topology: Topology, wallMs: number): Map<number, number> {
+export function quiescedMembersOf(topology: Topology, wallMs: number): Map<number, number> {
   const all = pairsOf(topology, QUIESCED).map(([actor, untilMs]) => [Number(actor), Number(untilMs)] as const);
   return new Map(all.filter(([actor, untilMs]) => untilMs > wallMs && memberOf(topology, actor) !== undefined));
 }
 
 /** Sets or ends a member's quiesced state and drops expired entries. Returns `undefined` if nothing changes. */
 export function withQuiesced(topology: Topology, actor: number, untilMs: number, wallMs: number): Topology | undefined {
-  const quiesced = quiescedOf(topology, wallMs);
+  const quiesced = quiescedMembersOf(topology, wallMs);
   if (untilMs > wallMs) quiesced.set(actor, Math.floor(untilMs));
   else quiesced.delete(actor);
   const value = textOf(quiesced);
   return value === labelOf(topology, QUIESCED) ? undefined : withLabel(topology, QUIESCED, value);
 }
 
-export function dcsOutOf(topology: Topology): Map<string, DcOut> {
+export function outOfServiceDcs(topology: Topology): Map<string, DcOutOfServiceState> {
   return new Map(pairsOf(topology, DCS_OUT).map(([dc, state]) => [dc, state === 'fenced' ? state : 'evacuated']));
 }
 
 /** Sets a data centre's status without changing the epoch. `undefined` returns it to service. */
-export function withDcOut(topology: Topology, dc: string, state: DcOut | undefined): Topology {
-  const dcs = dcsOutOf(topology);
+export function withDcState(topology: Topology, dc: string, state: DcOutOfServiceState | undefined): Topology {
+  const dcs = outOfServiceDcs(topology);
   if (state === undefined) dcs.delete(dc);
   else dcs.set(dc, state);
   return { ...withLabel(topology, DCS_OUT, textOf(dcs)), epoch: topology.epoch };
@@ -44,15 +44,15 @@ export function withDcOut(topology: Topology, dc: string, state: DcOut | undefin
 
 /** Returns the members whose data centre is in service. Only they may hold replicas and vote. */
 export function membersInService(topology: Topology): readonly Member[] {
-  const out = dcsOutOf(topology);
+  const out = outOfServiceDcs(topology);
   return topology.members.filter(({ dc }) => !out.has(dc));
 }
 
 /** Returns the members that should lead a partition only if no other replica can. */
-export function avoidedOf(topology: Topology, wallMs: number): Set<number> {
-  const out = dcsOutOf(topology);
+export function lastResortLeadersOf(topology: Topology, wallMs: number): Set<number> {
+  const out = outOfServiceDcs(topology);
   const inOutDcs = topology.members.filter(({ dc }) => out.has(dc)).map(({ actor }) => actor);
-  return new Set([...quiescedOf(topology, wallMs).keys(), ...inOutDcs]);
+  return new Set([...quiescedMembersOf(topology, wallMs).keys(), ...inOutDcs]);
 }
 
 function pairsOf(topology: Topology, key: string): (readonly [name: string, value: string])[] {

@@ -6,7 +6,7 @@
  * edit, whose new replica already has all the data of the replica that it replaces. The other is a partition that never
  * had replicas.
  */
-import { edited } from './edits.ts';
+import { withNextEpoch } from './edits.ts';
 import { LIMITS } from './limits.ts';
 import { classOf, memberOf, TopologyError, type Placement, type PlacedReplica, type Topology } from './topology.ts';
 
@@ -65,7 +65,7 @@ export function changeReplicas(topology: Topology, edits: readonly ReplicaEdit[]
     if (edit.kind !== 'flag') touched.set(placementClass, numbered.add(partition));
   }
   const classes = topology.classes.map((one) => ({ ...one, placements: changed.get(one.name) ?? one.placements }));
-  return edited(topology, { classes });
+  return withNextEpoch(topology, { classes });
 }
 
 function replicasAfter(

@@ -5,17 +5,17 @@
 import { labelOf, withLabel } from './labels.ts';
 import type { Label, Topology } from './topology.ts';
 
-export const GROWING_DATABASE = 0;
+export const AUTO_SHARDED_DATABASE = 0;
 
-export const SHARD_ON_GROWTH: Label = { key: 'shard-on-growth', value: String(GROWING_DATABASE) };
+export const SHARD_ON_GROWTH: Label = { key: 'shard-on-growth', value: String(AUTO_SHARDED_DATABASE) };
 
 export function shardsOnGrowth(topology: Topology): boolean {
   return labelOf(topology, SHARD_ON_GROWTH.key) !== undefined;
 }
 
 /** Whether only an operator may change the database's layout. */
-export function isPinned(topology: Topology, db: number): boolean {
-  return db !== GROWING_DATABASE || !shardsOnGrowth(topology);
+export function isLayoutPinned(topology: Topology, db: number): boolean {
+  return db !== AUTO_SHARDED_DATABASE || !shardsOnGrowth(topology);
 }
 
 /** Returns the next topology, in which only an operator changes the layout, or `undefined` if that holds already. */

@@ -14,7 +14,7 @@
  * `validation.ts` validates a topology.
  */
 import { partitionOf } from '@torc/base/position';
-import type { ConflictRule } from '@torc/base/record/fate';
+import type { ConflictRule } from '@torc/base/record/visibility';
 import type { MemberChange } from './member-change.ts';
 
 /**
@@ -69,13 +69,13 @@ export interface Placement {
 }
 
 /** Whether the next leader needs the votes of all voting replicas, as is the case after a data centre was fenced. */
-export function isUnanimous({ replicas }: Placement): boolean {
+export function needsUnanimousVote({ replicas }: Placement): boolean {
   return replicas.some(({ survivor }) => survivor === true);
 }
 
-export interface DcCopies {
+export interface DcReplicaCount {
   readonly dc: string;
-  readonly copies: number;
+  readonly replicaCount: number;
 }
 
 export const DEFAULT_CLASS = 'default';
@@ -101,12 +101,12 @@ export function partitionIndexAt({ partitionBits }: Topology, bucket: Bucket, po
 export interface PlacementClass {
   readonly name: string;
   /** The replication factor (Dynamo's N). */
-  readonly copies: number;
+  readonly replicaCount: number;
   /**
-   * Replicas per data centre, sorted by name and adding up to `copies`. If empty, replicas are spread over all data
-   * centres.
+   * Replicas per data centre, sorted by name and adding up to `replicaCount`. If empty, replicas are spread over all
+   * data centres.
    */
-  readonly copiesByDc: readonly DcCopies[];
+  readonly replicaCountByDc: readonly DcReplicaCount[];
 }
 
 export interface PlacedClass extends PlacementClass {
@@ -128,7 +128,7 @@ export interface Bucket {
 }
 
 /** An entry in the topology's history. */
-export interface PastChange {
+export interface TopologyHistoryEntry {
   /** The epoch of the topology that this change produced. */
   readonly epoch: number;
   /** The wall-clock time on the member that proposed the change. */
@@ -163,14 +163,14 @@ export interface Topology {
   readonly voters: readonly number[];
   readonly classes: readonly PlacedClass[];
   readonly buckets: readonly Bucket[];
-  /** Recent topology changes, oldest first. Absent if there are none, or if `formatNumber` is below `AGREED_FORMAT`. */
-  readonly history?: readonly PastChange[];
+  /** Recent topology changes, oldest first. Absent if there are none, or if `formatNumber` is below `VOTING_FORMAT`. */
+  readonly history?: readonly TopologyHistoryEntry[];
   /**
    * The unfinished and the recently finished membership changes, sorted by id. Absent if `formatNumber` is below
-   * `GROWTH_FORMAT`.
+   * `MEMBERSHIP_CHANGE_FORMAT`.
    */
   readonly changes?: readonly MemberChange[];
-  /** Ring-wide settings, sorted by key. Absent if `formatNumber` is below `GROWTH_FORMAT`. */
+  /** Ring-wide settings, sorted by key. Absent if `formatNumber` is below `MEMBERSHIP_CHANGE_FORMAT`. */
   readonly labels?: readonly Label[];
   /** Set for good once every member can store collections. Older releases cannot decode such a topology. */
   readonly allowsCollections?: true;
@@ -180,20 +180,20 @@ export interface Topology {
  * The first value of `Topology.formatNumber` in which each topology change is agreed by a vote. With lower values, the
  * first voting member decides alone.
  */
-export const AGREED_FORMAT = 2;
+export const VOTING_FORMAT = 2;
 
-export function isAgreed({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
-  return formatNumber >= AGREED_FORMAT;
+export function usesTopologyVoting({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
+  return formatNumber >= VOTING_FORMAT;
 }
 
 /**
  * The first value of `Topology.formatNumber` that allows membership changes. From this value on, the topology also
  * stores member addresses, each partition's target replicas, and ring-wide settings (labels).
  */
-export const GROWTH_FORMAT = 4;
+export const MEMBERSHIP_CHANGE_FORMAT = 4;
 
-export function canGrow({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
-  return formatNumber >= GROWTH_FORMAT;
+export function allowsMembershipChanges({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
+  return formatNumber >= MEMBERSHIP_CHANGE_FORMAT;
 }
 
 /** The first value of `Topology.formatNumber` that allows unsharded databases. */
@@ -211,7 +211,7 @@ export class TopologyError extends Error {
  * Prefixes a message with the name of a placement class: a group of databases with the same replication settings. Users
  * never see the name of the default group, so it adds no prefix.
  */
-export function aboutClass(name: string, text: string): string {
+export function prefixWithClassName(name: string, text: string): string {
   if (name === UNSHARDED_CLASS) return `unsharded databases: ${text}`;
   return name === DEFAULT_CLASS ? text : `class ${name}: ${text}`;
 }

@@ -14,7 +14,7 @@ import {
 import type { AgreementReply, AgreementRequest } from '../../src/agreement/messages.ts';
 import { NO_VOTE } from '../../src/agreement/voter.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
-import { example, successor, VOTE } from './examples.ts';
+import { EXAMPLE_TOPOLOGY, SUCCESSOR_TOPOLOGY, VOTE } from './examples.ts';
 
 const term = VOTE.promised;
 
@@ -32,12 +32,12 @@ function assertEveryCutRefused(bytes: Uint8Array, decode: (bytes: Uint8Array) =>
 test('the vote and topology fixtures decode to the examples, which encode to the same bytes', () => {
   assert.deepEqual(decodeVote(fixture('vote-1')), VOTE);
   assert.deepEqual(encodeVote(VOTE), fixture('vote-1'));
-  assert.deepEqual(decodeTopology(fixture('topology-2')), example);
-  assert.deepEqual(encodeTopology(example), fixture('topology-2'));
+  assert.deepEqual(decodeTopology(fixture('topology-2')), EXAMPLE_TOPOLOGY);
+  assert.deepEqual(encodeTopology(EXAMPLE_TOPOLOGY), fixture('topology-2'));
 });
 
 test('a topology decided by voters is encoded as version 2, which older releases reject', () => {
-  assert.equal(encodeTopology(example)[8], 2);
+  assert.equal(encodeTopology(EXAMPLE_TOPOLOGY)[8], 2);
 });
 
 test('an encoded vote with a flipped bit, missing bytes or an extra byte is rejected', () => {
@@ -58,16 +58,16 @@ test("the example in docs/internals/formats/vote.md matches the encoder's output
 
 test('requests and replies survive a round trip, and are rejected if truncated or extended', () => {
   const requests: AgreementRequest[] = [
-    { type: 'ask', base: example },
-    { type: 'claim', base: example, term },
-    { type: 'propose', base: example, term, document: successor },
+    { type: 'ask', base: EXAMPLE_TOPOLOGY },
+    { type: 'claim', base: EXAMPLE_TOPOLOGY, term },
+    { type: 'propose', base: EXAMPLE_TOPOLOGY, term, document: SUCCESSOR_TOPOLOGY },
   ];
   for (const request of requests) {
     assert.deepEqual(decodeRequest(encodeRequest(request)), request);
     assertEveryCutRefused(encodeRequest(request), decodeRequest);
   }
   const replies: AgreementReply[] = [
-    { type: 'newer', document: successor },
+    { type: 'newer', document: SUCCESSOR_TOPOLOGY },
     { type: 'vote', isGranted: true, isTrusted: false, ...VOTE },
     { type: 'vote', isGranted: false, isTrusted: true, ...NO_VOTE },
   ];
@@ -79,9 +79,9 @@ test('requests and replies survive a round trip, and are rejected if truncated o
 
 test('a request is rejected if its term or proposed topology does not follow its base topology', () => {
   assert.throws(
-    () => decodeRequest(encodeRequest({ type: 'claim', base: successor, term })),
+    () => decodeRequest(encodeRequest({ type: 'claim', base: SUCCESSOR_TOPOLOGY, term })),
     /does not match the epoch/,
   );
-  const same = encodeRequest({ type: 'propose', base: example, term, document: example });
+  const same = encodeRequest({ type: 'propose', base: EXAMPLE_TOPOLOGY, term, document: EXAMPLE_TOPOLOGY });
   assert.throws(() => decodeRequest(same), /not a successor/);
 });

@@ -3,8 +3,8 @@
  * fixtures hold their encodings.
  */
 import type { Vote } from '../../src/agreement/messages.ts';
-import { addMember, bootstrap, changeMember, edited } from '../../src/topology/edits.ts';
-import { recorded } from '../../src/topology/history.ts';
+import { addMember, bootstrap, changeMember, withNextEpoch } from '../../src/topology/edits.ts';
+import { withHistoryEntry } from '../../src/topology/history.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 
 export const AUTHOR = { by: 'n1', wallMs: 1_800_000_000_000 } as const;
@@ -16,16 +16,20 @@ const first = addMember(
     formatNumber: 1,
     partitionBits: 1,
     member: { id: 'n1', host: 'h1', ...place },
-    classes: [{ name: 'two', copies: 2, copiesByDc: [] }],
+    classes: [{ name: 'two', replicaCount: 2, replicaCountByDc: [] }],
     buckets: [],
   }),
   { id: 'n2', host: 'h2', ...place },
 );
 
-export const example: Topology = recorded(first, edited(first, {}), AUTHOR);
-export const successor: Topology = recorded(example, changeMember(example, 2, { state: 'active' }), AUTHOR);
+export const EXAMPLE_TOPOLOGY: Topology = withHistoryEntry(first, withNextEpoch(first, {}), AUTHOR);
+export const SUCCESSOR_TOPOLOGY: Topology = withHistoryEntry(
+  EXAMPLE_TOPOLOGY,
+  changeMember(EXAMPLE_TOPOLOGY, 2, { state: 'active' }),
+  AUTHOR,
+);
 
 export const VOTE: Vote = {
   promised: { placement: 3, count: 2, node: 2 },
-  accepted: { term: { placement: 3, count: 1, node: 1 }, document: successor },
+  accepted: { term: { placement: 3, count: 1, node: 1 }, document: SUCCESSOR_TOPOLOGY },
 };

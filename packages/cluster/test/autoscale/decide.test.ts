@@ -9,8 +9,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { randomFrom } from '@torc/base/draws/random';
-import { decide, type Decision, firstMemory, type Observation } from '../../src/autoscale/decide.ts';
+import { seededRandom } from '@torc/base/distributions/random';
+import { decide, type ScalingDecision, initialAutoscalerState, type Observation } from '../../src/autoscale/decide.ts';
 import { DEFAULT_POLICY, type Policy } from '../../src/autoscale/policy.ts';
 
 const FOLDER = new URL('curves/', import.meta.url);
@@ -80,13 +80,13 @@ const CURVES: Readonly<Record<string, Curve>> = {
 interface Step {
   readonly timeMs: number;
   readonly inputs: Observation;
-  readonly decision: Decision;
+  readonly decision: ScalingDecision;
 }
 
 function played(curve: Curve): Step[] {
   const policy = { ...DEFAULT_POLICY, ...curve.policy };
-  const [random, steps] = [randomFrom(1), [] as Step[]];
-  let [memory, nodes, changingUntilMs] = [firstMemory(0), curve.nodes, 0];
+  const [random, steps] = [seededRandom(1), [] as Step[]];
+  let [memory, nodes, changingUntilMs] = [initialAutoscalerState(0), curve.nodes, 0];
   for (let timeMs = 0; timeMs < curve.hours * HOUR_MS; timeMs += policy.everyMs) {
     const load = curve.at(timeMs / HOUR_MS, nodes, random);
     if (load === undefined) continue;
@@ -109,7 +109,7 @@ function replayed(text: string): Step[] {
     .split('\n')
     .map((line): unknown => JSON.parse(line)) as [Policy, ...Step[]];
   const beganMs = records[0]?.timeMs ?? 0;
-  let memory = firstMemory(0);
+  let memory = initialAutoscalerState(0);
   return records.map(({ inputs, timeMs }) => {
     const { decision, memory: next } = decide(policy, memory, inputs, timeMs - beganMs);
     memory = next;
@@ -131,10 +131,12 @@ function assertGolden(name: string, steps: readonly Step[]): void {
   assert.equal(lines.join(''), readFileSync(file, 'utf8'));
 }
 
-for (const [name, curve] of Object.entries(CURVES)) test(`the decisions for the load curve "${name}" match the golden file`, () => assertGolden(name, played(curve)));
+for (const [name, curve] of Object.entries(CURVES))
+  test(`the decisions for the load curve "${name}" match the golden file`, () => assertGolden(name, played(curve)));
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith('.jsonl'))) {
-  test(`the decisions for the recorded load in ${file} match the golden file`, () => assertGolden(file.replace('.jsonl', ''), replayed(readFileSync(new URL(file, FOLDER), 'utf8'))));
+  test(`the decisions for the recorded load in ${file} match the golden file`, () =>
+    assertGolden(file.replace('.jsonl', ''), replayed(readFileSync(new URL(file, FOLDER), 'utf8'))));
 }
 
 test('a noisy but steady load never causes both growth and shrinking, even with close thresholds', () => {
@@ -157,7 +159,7 @@ test('a full disk adds a node only if the unsharded databases would then fit bel
     policy = DEFAULT_POLICY,
   ): string => {
     const nowMs = DEFAULT_POLICY.grow.pauseMs;
-    const memory = { ...firstMemory(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
+    const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
     const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, accesses: 0, disk, obstacle }] };
     const { action, reason } = decide(policy, memory, inputs, nowMs).decision;
     return `${action} ${reason}`;

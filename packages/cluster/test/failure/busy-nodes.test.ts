@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BusyNodes, busyMsFor, MAX_BUSY_MS, MIN_BUSY_BYTES } from '../../src/failure/busy-nodes.ts';
-import { SILENT_MS, SilenceDetector } from '../../src/failure/detector.ts';
+import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
 test('the announced busy time grows with the size of the work, up to a maximum', () => {
   const sizes = [MIN_BUSY_BYTES - 1, MIN_BUSY_BYTES, 2 * 1024 * 1024, Number.POSITIVE_INFINITY];
@@ -37,12 +37,12 @@ test("a restarted node's busy notices are accepted although their sequence numbe
 test('the silence of a busy peer counts from the end of its notice, but a refused connection counts at once', () => {
   const detector = new SilenceDetector();
   for (const peer of [2, 3]) {
-    detector.heard(peer, 0);
-    detector.asked(peer, 0);
+    detector.recordMessage(peer, 0);
+    detector.recordRequest(peer, 0);
     detector.busy.note(peer, 1, 3000, 0);
   }
-  detector.refused(3, 10);
+  detector.recordRefusal(3, 10);
   assert.equal(detector.isDown(3, 10), true);
-  assert.equal(detector.isDown(2, 3000 + SILENT_MS - 1), false);
-  assert.equal(detector.isDown(2, 3000 + SILENT_MS), true);
+  assert.equal(detector.isDown(2, 3000 + SILENCE_TIMEOUT_MS - 1), false);
+  assert.equal(detector.isDown(2, 3000 + SILENCE_TIMEOUT_MS), true);
 });

@@ -1,13 +1,13 @@
 /** Tests the local failure detector: a peer is down after a second of silence or a refused connection. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ANSWER_MS, SILENT_MS, SilenceDetector, SURE_MS } from '../../src/failure/detector.ts';
+import { REPLY_TIMEOUT_MS, SILENCE_TIMEOUT_MS, SilenceDetector, MAX_TICK_GAP_MS } from '../../src/failure/detector.ts';
 
 test('a peer that has never sent a message counts as up for the first second', () => {
   const detector = new SilenceDetector();
   assert.equal(detector.isDown(2, 5000), false);
-  assert.equal(detector.isDown(2, 5000 + SILENT_MS - 1), false);
-  assert.equal(detector.isDown(2, 5000 + SILENT_MS), true);
+  assert.equal(detector.isDown(2, 5000 + SILENCE_TIMEOUT_MS - 1), false);
+  assert.equal(detector.isDown(2, 5000 + SILENCE_TIMEOUT_MS), true);
   assert.equal(detector.isDown(3, 9000), false, 'each by itself');
 });
 
@@ -15,43 +15,47 @@ test('any message from a down peer marks it up until it is silent for another se
   const detector = new SilenceDetector();
   assert.equal(detector.isDown(2, 0), false);
   assert.equal(detector.isDown(2, 2000), true);
-  detector.heard(2, 2500);
-  detector.asked(2, 2600);
-  assert.equal(detector.isDown(2, 2500 + SILENT_MS - 1), false);
-  assert.equal(detector.isDown(2, 2500 + SILENT_MS), true);
+  detector.recordMessage(2, 2500);
+  detector.recordRequest(2, 2600);
+  assert.equal(detector.isDown(2, 2500 + SILENCE_TIMEOUT_MS - 1), false);
+  assert.equal(detector.isDown(2, 2500 + SILENCE_TIMEOUT_MS), true);
 });
 
 test('a refused connection marks a peer down at once, until its next message', () => {
   const detector = new SilenceDetector();
-  detector.heard(2, 100);
-  detector.refused(2, 110);
+  detector.recordMessage(2, 100);
+  detector.recordRefusal(2, 110);
   assert.equal(detector.isDown(2, 110), true);
-  detector.heard(2, 120);
+  detector.recordMessage(2, 120);
   assert.equal(detector.isDown(2, 120), false);
 });
 
 test('a pause of the local process does not count as silence of its peers', () => {
   const detector = new SilenceDetector();
-  detector.runs(1000);
-  detector.heard(2, 1000);
-  detector.asked(2, 1000);
-  detector.heard(3, 300);
-  detector.asked(3, 300);
-  // The node resumes after a ten-second pause, and is queried before `runs` has been called.
+  detector.tick(1000);
+  detector.recordMessage(2, 1000);
+  detector.recordRequest(2, 1000);
+  detector.recordMessage(3, 300);
+  detector.recordRequest(3, 300);
+  // The node resumes after a ten-second pause, and is queried before `tick` has been called.
   assert.equal(detector.isDown(2, 11_000), false);
   assert.equal(detector.isDown(3, 11_000), true, 'silent for too long before');
-  detector.runs(11_000);
+  detector.tick(11_000);
   assert.equal(detector.isDown(2, 11_000), false);
-  assert.equal(detector.isDown(2, 11_000 + SILENT_MS - SURE_MS - 1), false);
-  assert.equal(detector.isDown(2, 11_000 + SILENT_MS - SURE_MS), true, 'and has not been heard of since');
+  assert.equal(detector.isDown(2, 11_000 + SILENCE_TIMEOUT_MS - MAX_TICK_GAP_MS - 1), false);
+  assert.equal(
+    detector.isDown(2, 11_000 + SILENCE_TIMEOUT_MS - MAX_TICK_GAP_MS),
+    true,
+    'and has not been heard of since',
+  );
 });
 
 test('an idle peer stays up until a request to it has timed out', () => {
   const detector = new SilenceDetector();
-  detector.heard(2, 0);
+  detector.recordMessage(2, 0);
   assert.equal(detector.isDown(2, 60_000), false);
-  detector.asked(2, 60_000);
-  detector.asked(2, 60_500);
-  assert.equal(detector.isDown(2, 60_000 + ANSWER_MS - 1), false);
-  assert.equal(detector.isDown(2, 60_000 + ANSWER_MS), true);
+  detector.recordRequest(2, 60_000);
+  detector.recordRequest(2, 60_500);
+  assert.equal(detector.isDown(2, 60_000 + REPLY_TIMEOUT_MS - 1), false);
+  assert.equal(detector.isDown(2, 60_000 + REPLY_TIMEOUT_MS), true);
 });

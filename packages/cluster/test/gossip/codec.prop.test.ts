@@ -5,16 +5,23 @@ import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import { decodeGossip, encodeGossip } from '../../src/gossip/codec.ts';
-import { GOSSIP_TYPES, type GossipMessage, HEALTHS, NO_FACTS } from '../../src/gossip/messages.ts';
+import { GOSSIP_TYPES, type GossipMessage, HEALTH_STATES, EMPTY_PUBLISHED_STATUS } from '../../src/gossip/messages.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/internals/protocols/gossip-messages.md', import.meta.url), 'utf8');
-const FACTS = { ...NO_FACTS, epoch: 5, formatNumber: 1, release: '0.1.0', commandsPerSecond: 300, freeMiB: 100 };
+const FACTS = {
+  ...EMPTY_PUBLISHED_STATUS,
+  epoch: 5,
+  formatNumber: 1,
+  release: '0.1.0',
+  commandsPerSecond: 300,
+  freeMiB: 100,
+};
 const EXAMPLE: GossipMessage = {
   type: 'ping',
   third: 0,
   entries: [
     { actor: 1, incarnation: 65_536, counter: 40, health: 'alive', accusers: [], facts: FACTS },
-    { actor: 2, incarnation: 65_537, counter: 12, health: 'down', accusers: [1, 3], facts: NO_FACTS },
+    { actor: 2, incarnation: 65_537, counter: 12, health: 'down', accusers: [1, 3], facts: EMPTY_PUBLISHED_STATUS },
   ],
 };
 
@@ -25,7 +32,7 @@ const facts = fc.record(
   { ...numbers, oldestStamp: number, horizon: number, release: fc.string({ maxLength: 32 }) },
   plain,
 );
-const state = { health: fc.constantFrom(...HEALTHS), accusers: fc.array(number, { maxLength: 2 }) };
+const state = { health: fc.constantFrom(...HEALTH_STATES), accusers: fc.array(number, { maxLength: 2 }) };
 const entry = fc.record({ actor: number, incarnation: number, counter: number, ...state, facts }, plain);
 const entries = fc.array(entry, { minLength: 1, maxLength: 16 });
 const message = fc.record({ type: fc.constantFrom(...GOSSIP_TYPES), third: number, entries }, plain);

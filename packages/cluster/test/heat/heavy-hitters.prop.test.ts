@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { heaviest, HeavyHitters } from '../../src/heat/heavy-hitters.ts';
+import { heaviestItems, HeavyHitters } from '../../src/heat/heavy-hitters.ts';
 
 test('the sketch has bounded size, never overestimates, and errs by at most total / (capacity + 1)', () => {
   const step = fc.tuple(fc.oneof(fc.nat(3), fc.nat(200)), fc.integer({ min: 1, max: 50 }));
@@ -28,6 +28,6 @@ test('the sketch has bounded size, never overestimates, and errs by at most tota
 test('a key that becomes hot late is found among 100,000 keys that occur once', () => {
   const sketch = new HeavyHitters(64);
   for (let n = 0; n < 100_000; n += 1) sketch.add(n > 50_000 && n % 20 === 0 ? 'hot' : `cold ${n}`, 1);
-  const [first, second] = heaviest(sketch, 2);
+  const [first, second] = heaviestItems(sketch, 2);
   assert.deepEqual([first, second?.weight], [{ item: 'hot', weight: 2499 }, 1]);
 });

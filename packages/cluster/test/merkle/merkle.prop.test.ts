@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Descent, MAX_OPENED } from '../../src/merkle/descent.ts';
+import { MerkleDescent, MAX_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
 import { type KeyDigests, keyDifferences } from '../../src/merkle/key-differences.ts';
-import { arcsOf, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
+import { hashRangesOf, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
 
 interface Entry {
   readonly bucket: number;
@@ -35,11 +35,11 @@ function digest(key: string, value: number): Digest {
 }
 
 function descend(own: MerkleTree, other: MerkleTree): { leaves: number[]; questions: number } {
-  const descent = new Descent(own);
+  const descent = new MerkleDescent(own);
   let questions = 0;
-  for (let nodes = descent.question; nodes.length > 0; nodes = descent.question) {
-    assert.ok(nodes.length <= MAX_OPENED);
-    descent.answer(other.childrenOf(nodes));
+  for (let nodes = descent.nodesToExpand; nodes.length > 0; nodes = descent.nodesToExpand) {
+    assert.ok(nodes.length <= MAX_NODES_PER_REQUEST);
+    descent.receiveChildren(other.childrenOf(nodes));
     questions += 1;
   }
   return { leaves: descent.leaves, questions };
@@ -60,14 +60,14 @@ test('a tree comparison finds exactly the leaves and hash ranges that contain di
       }) as [MerkleTree, MerkleTree];
       const differing = all.filter(({ values: [a, b] }) => a !== b);
       const { leaves } = descend(own, other);
-      const arcs = arcsOf(leaves, bits, index);
+      const hashRanges = hashRangesOf(leaves, bits, index);
       for (const entry of differing) {
         const at = positionOf(entry);
-        assert.ok(arcs.some(({ bucket, first, last }) => bucket === entry.bucket && first <= at && at <= last));
+        assert.ok(hashRanges.some(({ bucket, first, last }) => bucket === entry.bucket && first <= at && at <= last));
       }
       const leafCount = new Set(differing.map(({ bucket, offset }) => `${bucket} ${offset >>> 20}`)).size;
       assert.equal(leaves.length, leafCount);
-      const width = arcs.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+      const width = hashRanges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
       assert.equal(width, leafCount * 2 ** (20 - bits));
     }),
     { numRuns: 60 },
@@ -90,10 +90,10 @@ test('swapping the records of two keys in the same leaf is detected', () => {
 });
 
 test('a tree comparison terminates even if the other replica keeps sending the same nodes', () => {
-  const descent = new Descent(new MerkleTree(0));
+  const descent = new MerkleDescent(new MerkleTree(0));
   const always = [ROOT, 8192, 8193].map((node) => ({ node, low: 1, high: 1 }));
-  for (let n = 0; n < 3; n += 1) descent.answer(always);
-  assert.deepEqual(descent.question, []);
+  for (let n = 0; n < 3; n += 1) descent.receiveChildren(always);
+  assert.deepEqual(descent.nodesToExpand, []);
 });
 
 test('keyDifferences lists each differing key and the side that lacks it, up to a truncation', () => {

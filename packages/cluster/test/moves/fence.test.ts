@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dcChangeOf } from '../../src/moves/dc-requests.ts';
-import { editsOf } from '../../src/placement/moves.ts';
+import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
-import { AGREED_FORMAT, isUnanimous, type Placement, type Topology } from '../../src/topology/topology.ts';
+import { VOTING_FORMAT, needsUnanimousVote, type Placement, type Topology } from '../../src/topology/topology.ts';
 
 const FENCE = { action: 'fence', dc: 'lost' } as const;
 const AT = { placementClass: 'main', partition: 0 };
@@ -22,16 +22,16 @@ function ringOf(lost: number, left: number): Topology {
   };
   let topology = bootstrap({
     clusterId: 'fence',
-    formatNumber: AGREED_FORMAT,
+    formatNumber: VOTING_FORMAT,
     partitionBits: 0,
     member: memberAt(1),
-    classes: [{ name: 'main', copies: lost + left, copiesByDc: [] }],
+    classes: [{ name: 'main', replicaCount: lost + left, replicaCountByDc: [] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
   });
   for (let n = 2; n <= lost + left; n += 1) {
     topology = changeMember(addMember(topology, memberAt(n)), n, { state: 'active' });
   }
-  return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
+  return changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
 }
 
 function placementOf({ classes }: Topology): Placement {
@@ -70,6 +70,6 @@ test('a second fence drops a survivor that failed before the election, and repor
   assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5, 6])).changed, 0);
   assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5])).atRisk, 1);
   const elected = changeReplicas(topology, [{ ...AT, kind: 'elected' }]);
-  assert.equal(isUnanimous(placementOf(elected)), false);
+  assert.equal(needsUnanimousVote(placementOf(elected)), false);
   assert.equal(dcChangeOf(elected, FENCE, new Set([4, 5])).changed, 0);
 });

@@ -4,13 +4,13 @@ import { test } from 'node:test';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import {
   nextLayoutStep,
-  withAttempt,
+  withSwitchAttempt,
   withLayoutRequests,
   withStagingClass,
-  withSwitch,
+  withCompletedSwitch,
 } from '../../src/moves/layout-steps.ts';
 import type { Layout } from '../../src/topology/database-layout.ts';
-import { edited } from '../../src/topology/edits.ts';
+import { withNextEpoch } from '../../src/topology/edits.ts';
 import { hasStagingClass, isAboutToShard, layoutRequestsOf, STAGING_CLASS } from '../../src/topology/layout-changes.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import { type Topology, UNSHARDED_CLASS } from '../../src/topology/topology.ts';
@@ -21,7 +21,7 @@ function ringOf(members: number): Topology {
   return topologyOf({
     members: Array.from({ length: members }, (_, n) => ({ id: `n${n}`, host: `h${n}`, rack: 'r', dc: 'd', weight: 1 })),
     partitionBits: 3,
-    classes: [{ name: 'default', copies: 3, copiesByDc: [] }],
+    classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'default' }],
   });
 }
@@ -37,15 +37,15 @@ function numbersOf({ classes }: Topology): number[] {
 test('if both layouts have the same replicas, one switch completes and raises all placement numbers', () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
-  const after = withSwitch(withAttempt(before, TO_UNSHARDED));
+  const after = withCompletedSwitch(withSwitchAttempt(before, TO_UNSHARDED));
   assert.deepEqual([layoutRequestsOf(after), nextLayoutStep(after)], [[], undefined]);
   assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
   assert.deepEqual([isAboutToShard(after, 0), isAboutToShard(requested(after, 'sharded'), 0)], [false, true]);
 });
 
 test('a layout switch fails if another topology edit followed the start of its attempt', () => {
-  const attempt = withAttempt(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
-  assert.throws(() => withSwitch(edited(attempt, {})), /directly follows/);
+  const attempt = withSwitchAttempt(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
+  assert.throws(() => withCompletedSwitch(withNextEpoch(attempt, {})), /directly follows/);
 });
 
 test('a layout change takes no step while a replica is being rebuilt', () => {

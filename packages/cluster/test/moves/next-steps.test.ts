@@ -2,9 +2,14 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { hasSpares, homePlanOf } from '../../src/moves/home.ts';
-import { MAX_FILLING, nextSteps, type Room, unsettled } from '../../src/moves/next-steps.ts';
-import { editsOf } from '../../src/placement/moves.ts';
+import { hasSpares, targetPlacementOf } from '../../src/moves/target-placement.ts';
+import {
+  MAX_CONCURRENT_REBUILDS,
+  nextSteps,
+  type FreeSpaceLevel,
+  partitionsToReview,
+} from '../../src/moves/next-steps.ts';
+import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
@@ -21,7 +26,7 @@ interface Facts {
   readonly behind?: readonly number[];
   /** Members that are down, but that leaders still report as caught up. */
   readonly caughtUp?: readonly number[];
-  readonly rooms?: Readonly<Record<number, Room>>;
+  readonly rooms?: Readonly<Record<number, FreeSpaceLevel>>;
   /** The number of versions by which each leader's view of its partition's replica placement is out of date. */
   readonly lag?: number;
   /** If true, leaders report that they serve even without a majority of caught-up replicas. */
@@ -36,17 +41,17 @@ class Ring {
   readonly first: Topology;
   topology: Topology;
 
-  constructor(places: number | readonly string[], partitionBits = 0, copies = 3) {
+  constructor(places: number | readonly string[], partitionBits = 0, replicaCount = 3) {
     const written = typeof places === 'number' ? Array.from({ length: places }, (_, n) => `d/r/h${n}`) : places;
     const [member, ...others] = written.map((place, n): NewMember => {
       const [dc = '', rack = '', host = ''] = place.split('/');
       return { id: `n${n + 1}`, dc, rack, host, weight: 100 };
     }) as [NewMember, ...NewMember[]];
-    const classes = [{ name: 'main', copies, copiesByDc: [] }];
+    const classes = [{ name: 'main', replicaCount, replicaCountByDc: [] }];
     let topology = bootstrap({ clusterId: 'c', formatNumber: 1, partitionBits, member, classes, buckets: [] });
     for (const other of others)
       topology = changeMember(addMember(topology, other), topology.nextActor, { state: 'active' });
-    this.first = changeReplicas(topology, editsOf(topology, planReplicas(topology)));
+    this.first = changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
     this.topology = this.first;
   }
 
@@ -83,12 +88,12 @@ class Ring {
     const steady = new Set(up.filter((actor) => !fresh.includes(actor)));
     const situation = {
       topology,
-      homePlan: homePlanOf(topology),
+      targetPlacement: targetPlacementOf(topology),
       away: new Set(away),
       down: new Set([...away, ...down]),
       steady,
     };
-    const asked = new Set(unsettled(situation).map(({ partition }) => partition));
+    const asked = new Set(partitionsToReview(situation).map(({ partition }) => partition));
     const edits = nextSteps(situation, {
       rooms: new Map(up.map((actor) => [actor, rooms[actor] ?? 'enough'])),
       served: (_, partition) => {
@@ -126,9 +131,11 @@ describe('the steps of a replica move', () => {
   });
 
   it('computes the same target placement as earlier releases, so an upgrade moves no replicas', () => {
-    const homePlan = homePlanOf(new Ring(['a/r1/h1', 'a/r1/h2', 'a/r2/h3', 'b/r1/h4', 'b/r2/h5'], 8).first).get('main');
+    const targetPlacement = targetPlacementOf(
+      new Ring(['a/r1/h1', 'a/r1/h2', 'a/r2/h3', 'b/r1/h4', 'b/r2/h5'], 8).first,
+    ).get('main');
     assert.equal(
-      createHash('sha256').update(JSON.stringify(homePlan?.replicas)).digest('hex').slice(0, 16),
+      createHash('sha256').update(JSON.stringify(targetPlacement?.replicas)).digest('hex').slice(0, 16),
       '0a9825391a5c866e',
     );
   });
@@ -215,13 +222,13 @@ describe('the steps of a replica move', () => {
   it("picks no spare on a host that has one of the partition's target replicas", () => {
     const ring = new Ring(['d/r/h1', 'd/r/h1', 'd/r/h2', 'd/r/h3'], 3);
     assert.deepEqual(ring.run({ away: [1] }), []);
-    assert.ok(!hasSpares(homePlanOf(new Ring(3).first)));
+    assert.ok(!hasSpares(targetPlacementOf(new Ring(3).first)));
   });
 
   it('limits the number of concurrent rebuilds, and spreads them evenly over the spares', () => {
     const ring = new Ring(6, 8);
     ring.step({ away: [1] });
-    assert.equal(ring.texts.filter((text) => text.includes('(')).length, MAX_FILLING);
+    assert.equal(ring.texts.filter((text) => text.includes('(')).length, MAX_CONCURRENT_REBUILDS);
     ring.run({ away: [1] });
     const held = [2, 3, 4, 5, 6].map((actor) => ring.texts.filter((text) => text.includes(String(actor))).length);
     assert.ok(Math.max(...held) - Math.min(...held) <= 4, held.join());
@@ -246,11 +253,11 @@ describe('the steps of a replica move', () => {
         for (const [partition, text] of ring.texts.entries()) {
           const [was, is] = [before[partition] ?? '', text].map((one) => one.split(' ')) as [string[], string[]];
           const [came, went] = [is.filter((one) => !was.includes(one)), was.filter((one) => !is.includes(one))];
-          const copies = home[partition]?.split(' ').length ?? 0;
-          assert.ok(came.length <= 1 && went.length <= 1 && is.length <= copies + 1, `seed ${seed}: ${text}`);
-          assert.ok(is.filter((one) => !one.includes('(')).length >= copies, `seed ${seed}: ${text}`);
+          const replicaCount = home[partition]?.split(' ').length ?? 0;
+          assert.ok(came.length <= 1 && went.length <= 1 && is.length <= replicaCount + 1, `seed ${seed}: ${text}`);
+          assert.ok(is.filter((one) => !one.includes('(')).length >= replicaCount, `seed ${seed}: ${text}`);
         }
-        assert.ok(ring.texts.filter((text) => text.includes('(')).length <= MAX_FILLING);
+        assert.ok(ring.texts.filter((text) => text.includes('(')).length <= MAX_CONCURRENT_REBUILDS);
       }
       ring.run({});
       assert.deepEqual(ring.texts, home, `seed ${seed}`);

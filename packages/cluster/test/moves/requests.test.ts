@@ -7,19 +7,19 @@ import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { SimRandom } from '@torc/sim/random';
-import { nextEnd } from '../../src/moves/change-ends.ts';
-import { planChange, type Stock } from '../../src/moves/change-plan.ts';
+import { nextCompletionStep } from '../../src/moves/change-completion.ts';
+import { planChange, type DiskUsage } from '../../src/moves/change-plan.ts';
 import { dcChangeOf, startDcChange } from '../../src/moves/dc-requests.ts';
-import { homePlanOf } from '../../src/moves/home.ts';
+import { targetPlacementOf } from '../../src/moves/target-placement.ts';
 import { nextSteps } from '../../src/moves/next-steps.ts';
-import { leaverOf, openChanges } from '../../src/moves/open-changes.ts';
+import { leavingMemberOf, openChanges } from '../../src/moves/open-changes.ts';
 import { cancelChange, ChangeRefusal, type ChangeRequest, pauseChange, startChange } from '../../src/moves/requests.ts';
-import { votersFor } from '../../src/moves/voters.ts';
+import { chooseVoters } from '../../src/moves/voters.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { doublePartitions } from '../../src/topology/edits.ts';
 import { labelOf, withLabel } from '../../src/topology/labels.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
-import { classOf, type DcCopies, type Topology } from '../../src/topology/topology.ts';
+import { classOf, type DcReplicaCount, type Topology } from '../../src/topology/topology.ts';
 
 const ASKER = { by: 'n1', wallMs: 1000, silent: [] };
 const GIB = 2 ** 30;
@@ -27,15 +27,15 @@ const GIB = 2 ** 30;
 /** Members are given as `dc/rack/host`, or as a number of members on separate hosts. */
 function ringOf(
   places: number | readonly string[],
-  copies = 3,
-  copiesByDc: readonly DcCopies[] = [],
+  replicaCount = 3,
+  replicaCountByDc: readonly DcReplicaCount[] = [],
   partitionBits = 4,
 ): Topology {
   const written = typeof places === 'number' ? Array.from({ length: places }, (_, n) => `d/r/h${n}`) : places;
   return topologyOf({
     members: written.map((place, n) => added(`n${n + 1}`, place).node).map(({ address: _, ...member }) => member),
     partitionBits,
-    classes: [{ name: 'main', copies, copiesByDc }],
+    classes: [{ name: 'main', replicaCount, replicaCountByDc }],
     buckets: [],
     predatesCollections: true,
   });
@@ -51,7 +51,7 @@ function stepped(topology: Topology): { next: Topology | undefined; adds: number
   const up = new Set(topology.members.map(({ actor }) => actor));
   const down = new Set<number>();
   const edits = nextSteps(
-    { topology, homePlan: homePlanOf(topology), down, away: down, steady: up },
+    { topology, targetPlacement: targetPlacementOf(topology), down, away: down, steady: up },
     {
       rooms: new Map([...up].map((actor) => [actor, 'enough'])),
       served: (name, partition) => {
@@ -60,14 +60,15 @@ function stepped(topology: Topology): { next: Topology | undefined; adds: number
       },
     },
   );
-  const drained = new Map(openChanges(topology).map((one) => [leaverOf(topology, one)?.actor ?? 0, one.id]));
-  const next = edits.length > 0 ? changeReplicas(topology, edits) : nextEnd(topology, { down, up, drained, wallMs: 1 });
+  const drained = new Map(openChanges(topology).map((one) => [leavingMemberOf(topology, one)?.actor ?? 0, one.id]));
+  const next =
+    edits.length > 0 ? changeReplicas(topology, edits) : nextCompletionStep(topology, { down, up, drained, wallMs: 1 });
   return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
 }
 
-function settled(first: Topology, mostSteps = 500): { topology: Topology; adds: number } {
+function settled(first: Topology, maxSteps = 500): { topology: Topology; adds: number } {
   let [topology, adds] = [first, 0];
-  for (let count = 0; count < mostSteps; count += 1) {
+  for (let count = 0; count < maxSteps; count += 1) {
     const step = stepped(topology);
     if (step.next === undefined) break;
     [topology, adds] = [step.next, adds + step.adds];
@@ -77,8 +78,8 @@ function settled(first: Topology, mostSteps = 500): { topology: Topology; adds: 
 
 function stocksOf(
   { members }: Topology,
-  stock: Stock = { storedBytes: GIB, freeBytes: 100 * GIB },
-): Map<string, Stock> {
+  stock: DiskUsage = { storedBytes: GIB, freeBytes: 100 * GIB },
+): Map<string, DiskUsage> {
   return new Map(members.map(({ id }) => [id, stock]));
 }
 
@@ -167,8 +168,8 @@ test('a rejected membership request has an error code, and a message that sugges
   refuses(ringOf(3), { kind: 'weight', node: 'n1', weight: 0 }, 'copies', /2 of its 3 replicas/);
   refuses(ringOf(1), { ...remove, allowsFewerCopies: true }, 'copies', /no member would be left/);
   const byDc = [
-    { dc: 'a', copies: 2 },
-    { dc: 'b', copies: 1 },
+    { dc: 'a', replicaCount: 2 },
+    { dc: 'b', replicaCount: 1 },
   ];
   refuses(ringOf(['a/r/1', 'a/r/2', 'b/r/3', 'b/r/4'], 3, byDc), remove, 'copies', /on another host in a first/);
   refuses(ringOf(3), { kind: 'remove', node: 'x' }, 'unknown', /the members are n1, n2, n3/);
@@ -204,15 +205,15 @@ test('a leaving member is removed only if it reported its hints delivered for th
   const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
-  assert.equal(nextEnd(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
-  assert.equal(nextEnd(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
+  assert.equal(nextCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
+  assert.equal(nextCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
 });
 
 test('voters are spread over data centres, and a member that is down gets no vote', () => {
   const ring = ringOf(['a/r/1', 'a/r/2', 'a/r/3', 'a/r/4', 'b/r/5', 'b/r/6', 'c/r/7']);
-  assert.deepEqual(votersFor(ring, new Set([1, 2, 3, 4, 5, 6, 7])), [1, 2, 5, 6, 7]);
-  assert.deepEqual(votersFor(ring, new Set([1, 2, 3, 4, 5])), [1, 2, 3, 4, 5]);
-  assert.deepEqual(votersFor({ ...ring, voters: [1] }, new Set([1, 2])), [1]);
+  assert.deepEqual(chooseVoters(ring, new Set([1, 2, 3, 4, 5, 6, 7])), [1, 2, 5, 6, 7]);
+  assert.deepEqual(chooseVoters(ring, new Set([1, 2, 3, 4, 5])), [1, 2, 3, 4, 5]);
+  assert.deepEqual(chooseVoters({ ...ring, voters: [1] }, new Set([1, 2])), [1]);
 });
 
 function grown(): Topology {

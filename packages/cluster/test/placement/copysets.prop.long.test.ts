@@ -5,28 +5,36 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { editsOf } from '../../src/placement/moves.ts';
+import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { type ClassPlan, planReplicas } from '../../src/placement/plan.ts';
 import type { Topology } from '../../src/topology/topology.ts';
-import { carriedOut, changed, CHANGES, movedReplicas, planned } from '../support/changes.ts';
-import { faultsOfPlan } from '../support/judge.ts';
-import { clusterOf, classWithReplicas, drawClass, drawMembers, member } from '../support/worlds.ts';
+import { applyPlan, applyRandomChange, CHANGE_TYPES, movedReplicas, withPlannedReplicas } from '../support/changes.ts';
+import { planErrors } from '../support/plan-checker.ts';
+import {
+  clusterOf,
+  classWithReplicas,
+  randomPlacementClass,
+  randomMembers,
+  member,
+} from '../support/random-clusters.ts';
 
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const CLUSTERS = 60 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
 function drawRing(random: SimRandom, nodes: number): Topology {
-  const members = drawMembers(random, nodes);
-  return planned(clusterOf(members, random.pick([0, 1, 4, 6, 7, 7, 8, 8]), drawClass(random, members)));
+  const members = randomMembers(random, nodes);
+  return withPlannedReplicas(
+    clusterOf(members, random.pick([0, 1, 4, 6, 7, 7, 8, 8]), randomPlacementClass(random, members)),
+  );
 }
 
 function evenRing(nodes: number, racks: number, partitionBits: number): Topology {
   const members = Array.from({ length: nodes }, (_, n) => member(`n${n}`, n + 1, { rack: `rack-${n % racks}` }));
-  return planned(clusterOf(members, partitionBits, classWithReplicas(3)));
+  return withPlannedReplicas(clusterOf(members, partitionBits, classWithReplicas(3)));
 }
 
 function regrouped(topology: Topology): Topology {
-  return carriedOut(topology, planReplicas(topology, 'few-partners'));
+  return applyPlan(topology, planReplicas(topology, 'few-partners'));
 }
 
 /** For each node, the number of its replicas and the number of nodes with which it shares a partition. */
@@ -42,12 +50,12 @@ test('regrouped plans are spread, balanced and ordered, and a second rebalance m
   let regroupings = 0;
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const random = new SimRandom(seed);
-    const topology = changed(random, drawRing(random, 10 + random.below(40)), random.pick(CHANGES));
+    const topology = applyRandomChange(random, drawRing(random, 10 + random.below(40)), random.pick(CHANGE_TYPES));
     const plan = planReplicas(topology, 'few-partners');
-    assert.deepEqual(faultsOfPlan(topology, plan), [], `seed ${seed}`);
-    const next = carriedOut(topology, plan);
-    assert.deepEqual(editsOf(next, planReplicas(next, 'few-partners')), [], `seed ${seed}`);
-    assert.deepEqual(editsOf(next, planReplicas(next)), [], `seed ${seed}`);
+    assert.deepEqual(planErrors(topology, plan), [], `seed ${seed}`);
+    const next = applyPlan(topology, plan);
+    assert.deepEqual(replicaEditsOf(next, planReplicas(next, 'few-partners')), [], `seed ${seed}`);
+    assert.deepEqual(replicaEditsOf(next, planReplicas(next)), [], `seed ${seed}`);
     if (movedReplicas(topology, plan) > movedReplicas(topology, planReplicas(topology))) regroupings += 1;
   }
   assert.ok(regroupings > CLUSTERS / 4, `only ${regroupings} rings were regrouped`);
@@ -73,8 +81,8 @@ test('with equal weights and three replicas, a node has at most eight partners i
 test("with any weights and failure domains, a node's partners are bounded by its replica count", () => {
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const random = new SimRandom(seed);
-    const members = drawMembers(random, 20 + random.below(40));
-    const topology = regrouped(clusterOf(members, 8, drawClass(random, members)));
+    const members = randomMembers(random, 20 + random.below(40));
+    const topology = regrouped(clusterOf(members, 8, randomPlacementClass(random, members)));
     const others = (topology.classes[0]?.placements[0]?.replicas.length ?? 0) - 1;
     const nodes = nodesOf(topology);
     const shortest = Math.max(1, Math.floor(Math.min(...nodes.map(({ replicas }) => replicas)) / 2));
@@ -95,11 +103,11 @@ test('rings of up to nine nodes are never regrouped', () => {
 
 test('after regrouping, a member change moves few replicas, and regrouping again at most a third', () => {
   for (const change of ['add', 'remove', 'replace'] as const) {
-    const topology = changed(new SimRandom(1), regrouped(evenRing(30, 1, 9)), change);
+    const topology = applyRandomChange(new SimRandom(1), regrouped(evenRing(30, 1, 9)), change);
     const plan = planReplicas(topology);
     const [share = 0] = (plan.classes[0] as ClassPlan).shares.values();
     assert.ok(movedReplicas(topology, plan) <= 1.1 * share, change);
-    const next = carriedOut(topology, plan);
+    const next = applyPlan(topology, plan);
     assert.ok(movedReplicas(next, planReplicas(next, 'few-partners')) <= (3 * 2 ** 9) / 3, change);
   }
 });

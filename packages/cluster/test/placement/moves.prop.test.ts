@@ -5,14 +5,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { editsOf } from '../../src/placement/moves.ts';
+import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
 import { addMember, changeMember, doublePartitions, removeMember } from '../../src/topology/edits.ts';
 import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
-import { carriedOut, movedReplicas, changed, CHANGES, planned } from '../support/changes.ts';
+import { applyPlan, movedReplicas, applyRandomChange, CHANGE_TYPES, withPlannedReplicas } from '../support/changes.ts';
 import { fewestMoves } from '../support/fewest-moves.ts';
-import { candidatesOf, faultsOfPlan } from '../support/judge.ts';
-import { clusterOf, classWithReplicas, drawClass, drawCluster, drawMembers, member } from '../support/worlds.ts';
+import { eligibleMembersOf, planErrors } from '../support/plan-checker.ts';
+import {
+  clusterOf,
+  classWithReplicas,
+  randomPlacementClass,
+  randomCluster,
+  randomMembers,
+  member,
+} from '../support/random-clusters.ts';
 
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const PLANS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
@@ -23,13 +30,13 @@ test('a change of a small cluster moves at most 10 % or one replica more than th
   let fewest = 0;
   for (let seed = 1; seed <= PLANS / 40; seed += 1) {
     const random = new SimRandom(seed);
-    const members = drawMembers(random, 1 + random.below(12));
-    let topology = planned(clusterOf(members, random.below(6), drawClass(random, members)));
+    const members = randomMembers(random, 1 + random.below(12));
+    let topology = withPlannedReplicas(clusterOf(members, random.below(6), randomPlacementClass(random, members)));
     for (let step = 0; step < 3; step += 1) {
-      const change = random.pick(CHANGES);
-      const next = changed(random, topology, change);
+      const change = random.pick(CHANGE_TYPES);
+      const next = applyRandomChange(random, topology, change);
       const plan = planReplicas(next);
-      assert.deepEqual(faultsOfPlan(next, plan), [], `seed ${seed}, ${change}`);
+      assert.deepEqual(planErrors(next, plan), [], `seed ${seed}, ${change}`);
       const mine = movedReplicas(next, plan);
       const best = fewestMoves(next, next.classes[0] as PlacedClass, plan.classes[0] as ClassPlan);
       assert.ok(mine >= best, `seed ${seed}, ${change}: ${mine} moves are fewer than can be, ${best}`);
@@ -40,16 +47,16 @@ test('a change of a small cluster moves at most 10 % or one replica more than th
       moves += mine;
       fewest += best;
       seen.add(change);
-      topology = carriedOut(next, plan);
+      topology = applyPlan(next, plan);
     }
   }
-  assert.deepEqual([...seen].sort(), [...CHANGES].sort());
+  assert.deepEqual([...seen].sort(), [...CHANGE_TYPES].sort());
   assert.ok(moves <= 1.01 * fewest, `${moves} moves in all where ${fewest} are enough`);
 });
 
 test('the minimum-moves oracle exposes a plan with unnecessary moves', () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
-  const topology = planned(clusterOf(members, 3, classWithReplicas(2)));
+  const topology = withPlannedReplicas(clusterOf(members, 3, classWithReplicas(2)));
   const [planOf] = planReplicas(topology).classes;
   assert.equal(fewestMoves(topology, topology.classes[0] as PlacedClass, planOf as ClassPlan), 0);
   // Shift all replicas by one partition: the plan is equally good, but nearly everything moves.
@@ -73,7 +80,7 @@ function unavoidable(topology: Topology, plan: Plan): number {
   let sum = 0;
   for (const [actor, share] of plan.classes[0]?.shares ?? [])
     sum += Math.max(0, Math.floor(share + 1e-9) - (held.get(actor) ?? 0));
-  const gone = [...held].filter(([actor]) => !candidatesOf(topology).some((one) => one.actor === actor));
+  const gone = [...held].filter(([actor]) => !eligibleMembersOf(topology).some((one) => one.actor === actor));
   return Math.max(
     sum,
     gone.reduce((total, [, count]) => total + count, 0),
@@ -86,7 +93,7 @@ test('adding, removing or reweighting a node moves at most 1.1 times the minimum
     const members = Array.from({ length: nodes }, (_, node) =>
       member(`n${node}`, node + 1, { rack: `rack-${node % 7}`, weight: 100 + random.below(100) }),
     );
-    const topology = planned(clusterOf(members, 12, classWithReplicas(3)));
+    const topology = withPlannedReplicas(clusterOf(members, 12, classWithReplicas(3)));
     const joined = addMember(topology, { ...member('new', 0), rack: 'rack-0' });
     const one = random.pick(members).actor;
     for (const next of [
@@ -96,35 +103,35 @@ test('adding, removing or reweighting a node moves at most 1.1 times the minimum
     ]) {
       const plan = planReplicas(next);
       const moves = movedReplicas(next, plan);
-      const least = unavoidable(next, plan);
-      assert.ok(moves <= 1.1 * least, `${nodes} nodes: ${moves} moves where ${least} are unavoidable`);
+      const min = unavoidable(next, plan);
+      assert.ok(moves <= 1.1 * min, `${nodes} nodes: ${moves} moves where ${min} are unavoidable`);
     }
   }
 });
 
 test('replanning after a plan has been applied produces no edits', () => {
   for (let seed = 1; seed <= 100; seed += 1) {
-    const topology = planned(drawCluster(new SimRandom(seed)));
-    assert.deepEqual(editsOf(topology, planReplicas(topology)), [], `seed ${seed}`);
+    const topology = withPlannedReplicas(randomCluster(new SimRandom(seed)));
+    assert.deepEqual(replicaEditsOf(topology, planReplicas(topology)), [], `seed ${seed}`);
   }
 });
 
 test('doubling the partitions of a balanced cluster moves at most as many replicas as it has nodes', () => {
   const members = Array.from({ length: 10 }, (_, node) => member(`n${node}`, node + 1));
-  const doubled = doublePartitions(planned(clusterOf(members, 8, classWithReplicas(3))));
+  const doubled = doublePartitions(withPlannedReplicas(clusterOf(members, 8, classWithReplicas(3))));
   assert.ok(movedReplicas(doubled, planReplicas(doubled)) <= members.length);
 });
 
 test('a replacement member takes over exactly the replicas of the old one, which can then be removed', () => {
   const members = Array.from({ length: 6 }, (_, node) => member(`n${node}`, node + 1));
-  const topology = planned(clusterOf(members, 6, classWithReplicas(3)));
+  const topology = withPlannedReplicas(clusterOf(members, 6, classWithReplicas(3)));
   const held = topology.classes[0]?.placements.filter(({ replicas }) =>
     replicas.some(({ actor }) => actor === 3),
   ).length;
   const joined = addMember(changeMember(topology, 3, { state: 'leaving' }), { ...member('n6', 0), host: 'host-n2' });
   const next = changeMember(joined, 7, { state: 'active' });
-  const moves = editsOf(next, planReplicas(next)).filter((edit) => edit.kind !== 'order');
+  const moves = replicaEditsOf(next, planReplicas(next)).filter((edit) => edit.kind !== 'order');
   assert.equal(moves.length, held);
   assert.ok(moves.every((edit) => edit.kind === 'switch' && edit.from === 3 && edit.to === 7));
-  assert.ok(!removeMember(planned(next), 3).members.some(({ actor }) => actor === 3));
+  assert.ok(!removeMember(withPlannedReplicas(next), 3).members.some(({ actor }) => actor === 3));
 });

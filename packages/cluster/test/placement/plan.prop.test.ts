@@ -6,19 +6,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { planReplicas, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
-import { checked } from '../../src/topology/faults.ts';
+import { requireValidTopology } from '../../src/topology/validation.ts';
 import type { Member, Topology } from '../../src/topology/topology.ts';
-import { planned } from '../support/changes.ts';
+import { withPlannedReplicas } from '../support/changes.ts';
 import {
-  balanceFaults,
-  candidatesOf,
-  fairnessFaults,
-  faultsOfPlan,
-  orderFaults,
-  silenceFaults,
-  spreadFaults,
-} from '../support/judge.ts';
-import { clusterOf, classWithReplicas, drawCluster, member } from '../support/worlds.ts';
+  balanceErrors,
+  eligibleMembersOf,
+  fairnessErrors,
+  planErrors,
+  preferenceOrderErrors,
+  violationReportErrors,
+  spreadErrors,
+} from '../support/plan-checker.ts';
+import { clusterOf, classWithReplicas, randomCluster, member } from '../support/random-clusters.ts';
 
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const CLUSTERS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
@@ -26,9 +26,9 @@ const CLUSTERS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
 test('plans for new clusters are spread, balanced and ordered, and report unmet constraints', () => {
   let thousands = 0;
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
-    const topology = checked(drawCluster(new SimRandom(seed)));
+    const topology = requireValidTopology(randomCluster(new SimRandom(seed)));
     if (topology.members.length === 1000) thousands += 1;
-    assert.deepEqual(faultsOfPlan(topology, planReplicas(topology)), [], `seed ${seed}`);
+    assert.deepEqual(planErrors(topology, planReplicas(topology)), [], `seed ${seed}`);
   }
   assert.ok(thousands > 0, 'no cluster of a thousand nodes was drawn');
 });
@@ -36,8 +36,8 @@ test('plans for new clusters are spread, balanced and ordered, and report unmet 
 test('the plan does not depend on the order of the members', () => {
   for (let seed = 1; seed <= 100; seed += 1) {
     const random = new SimRandom(seed);
-    const topology = drawCluster(random);
-    const placed = random.chance(0.5) ? planned(topology) : topology;
+    const topology = randomCluster(random);
+    const placed = random.chance(0.5) ? withPlannedReplicas(topology) : topology;
     const shuffled = [...placed.members];
     for (let at = shuffled.length - 1; at > 0; at -= 1) {
       const other = random.below(at + 1);
@@ -83,7 +83,7 @@ test("replicas beyond a heavy node's limit are divided equally among the other n
 
 test('in a new 60-node cluster, each node shares partitions with at least 30 others', () => {
   const members = Array.from({ length: 60 }, (_, node) => member(`n${node}`, node + 1));
-  const [placed] = planned(clusterOf(members, 10, classWithReplicas(3))).classes;
+  const [placed] = withPlannedReplicas(clusterOf(members, 10, classWithReplicas(3))).classes;
   for (const { actor } of members) {
     const rows = placed?.placements.filter(({ replicas }) => replicas.some((replica) => replica.actor === actor)) ?? [];
     const partners = new Set(rows.flatMap(({ replicas }) => replicas.map((replica) => replica.actor)));
@@ -119,19 +119,20 @@ const withReplicas = (planned: ClassPlan, change: (replicas: Uint32Array) => voi
 test('the plan checker detects replicas that share a host, a rack or a data centre', () => {
   const { topology, planned } = world();
   const placed = topology.classes[0] as Topology['classes'][number];
-  const preferred = candidatesOf(topology).find(({ actor }) => actor === planned.replicas[0]) as Member;
+  const preferred = eligibleMembersOf(topology).find(({ actor }) => actor === planned.replicas[0]) as Member;
   const put = (find: (other: Member) => boolean): ClassPlan =>
     withReplicas(planned, (replicas) => {
       for (const place of [1, 2]) {
         const taken = [replicas[0], replicas[1], replicas[2]];
-        replicas[place] = candidatesOf(topology).find((one) => !taken.includes(one.actor) && find(one))?.actor ?? 0;
+        replicas[place] =
+          eligibleMembersOf(topology).find((one) => !taken.includes(one.actor) && find(one))?.actor ?? 0;
       }
     });
-  assert.deepEqual(spreadFaults(topology, placed, planned), []);
+  assert.deepEqual(spreadErrors(topology, placed, planned), []);
   const doubled = withReplicas(planned, (replicas) => replicas.fill(replicas[0] as number, 1, 2));
-  assert.match(spreadFaults(topology, placed, doubled).join(), /two replicas on a host/);
+  assert.match(spreadErrors(topology, placed, doubled).join(), /two replicas on a host/);
   assert.match(
-    spreadFaults(
+    spreadErrors(
       topology,
       placed,
       put(({ rack }) => rack === preferred.rack),
@@ -139,7 +140,7 @@ test('the plan checker detects replicas that share a host, a rack or a data cent
     /fewer than 3 racks/,
   );
   assert.match(
-    spreadFaults(
+    spreadErrors(
       topology,
       placed,
       put(({ dc }) => dc === preferred.dc),
@@ -161,17 +162,17 @@ test('the plan checker detects imbalance, unfair shares, uneven leaders and unre
       left -= 1;
     }
   });
-  assert.match(balanceFaults(topology, greedy).join(), /its share is 16/);
+  assert.match(balanceErrors(topology, greedy).join(), /its share is 16/);
   const unfair = new Map(planned.shares).set(a, 18).set(b, 14);
-  assert.match(fairnessFaults(topology, placed, { ...planned, shares: unfair }).join(), /more for its weight/);
+  assert.match(fairnessErrors(topology, placed, { ...planned, shares: unfair }).join(), /more for its weight/);
   const turned = withReplicas(planned, (replicas) => {
     for (let at = 0; at < replicas.length; at += 3) {
       const place = replicas.subarray(at, at + 3).indexOf(a);
       if (place > 0) [replicas[at], replicas[at + place]] = [a, replicas[at] as number];
     }
   });
-  assert.match(orderFaults(topology, turned).join(), /actor 1: 16 times place 0/);
-  assert.deepEqual(silenceFaults(topology, placed, planned, plan), []);
+  assert.match(preferenceOrderErrors(topology, turned).join(), /actor 1: 16 times place 0/);
+  assert.deepEqual(violationReportErrors(topology, placed, planned, plan), []);
   const silent = { ...plan, violations: [] };
-  assert.match(silenceFaults(topology, placed, planned, silent).join(), /shared data centres are not told/);
+  assert.match(violationReportErrors(topology, placed, planned, silent).join(), /shared data centres are not told/);
 });

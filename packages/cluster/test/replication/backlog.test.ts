@@ -1,13 +1,13 @@
 /** Tests which changes a backlog keeps, and which it may drop. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copyWords } from '@torc/base/bytes';
+import { copyViewBytes } from '@torc/base/bytes';
 import { Backlog, type KeyCopier } from '../../src/replication/backlog.ts';
 import { MissedKeys } from '../../src/replication/catch-up/missed-keys.ts';
 import type { KeySet } from '../../src/replication/changes.ts';
-import type { Position } from '../../src/replication/position.ts';
+import type { LogPosition } from '../../src/replication/position.ts';
 
-function at(count: number, number: number): Position {
+function at(count: number, number: number): LogPosition {
   return { term: { placement: 1, count, node: 1 }, number };
 }
 
@@ -16,7 +16,7 @@ function copierOf(keyBytes: number): KeyCopier {
   return {
     copyKeys(changes, start, end, into, to) {
       const length = Math.min(end - start, keyBytes);
-      if (to + length <= into.roomBytes) copyWords(changes, start, start + length, into.words, to);
+      if (to + length <= into.roomBytes) copyViewBytes(changes, start, start + length, into.words, to);
       return to + length;
     },
   };

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rangeOf } from '../../src/replication/changes.ts';
-import { unpack } from '../../src/replication/codec/entries.ts';
+import { unpackEntries } from '../../src/replication/codec/entries.ts';
 import { type Ack, type Append, STOPPING } from '../../src/replication/messages.ts';
 import { Outbox, ackOf as receiptAck } from '../../src/replication/outbox.ts';
-import { Streams } from '../../src/replication/leader/streams.ts';
+import { OutgoingStreams } from '../../src/replication/leader/streams.ts';
 import { NO_TERM } from '../../src/replication/term.ts';
 
 const STREAM = { boot: 1, count: 1 };
@@ -18,8 +18,8 @@ const ackOf = (number: number): Ack => receiptAck({ stream: STREAM, number, echo
  * messages sent, with `both` for an append that carries the acknowledgement.
  */
 function turn(outbox: Outbox, appendTo: number, ack: Ack, repeatMs: number): string[] {
-  const stream = new Streams().open(appendTo, STREAM);
-  stream.want();
+  const stream = new OutgoingStreams().open(appendTo, STREAM);
+  stream.forceSend();
   outbox.acknowledge(2, ack);
   outbox.send(appendTo, stream.append(HEAD) as Append);
   outbox.sendAcks(repeatMs);
@@ -52,7 +52,7 @@ test('an ack with extra data or no append to carry it is sent separately, and ca
 });
 
 test("stepping down removes a partition's entries from the open append, but not from earlier ones", () => {
-  const stream = new Streams().open(2, STREAM);
+  const stream = new OutgoingStreams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const appends = [9, 1].map((left) => {
     for (const { partition, changes } of entries) stream.addEntry(partition, rangeOf(changes));
@@ -60,7 +60,7 @@ test("stepping down removes a partition's entries from the open append, but not 
     return stream.append(HEAD) as Append;
   });
   assert.deepEqual(
-    appends.map((append) => unpack(append.entries)),
+    appends.map((append) => unpackEntries(append.entries)),
     [entries, [entries[1], entries[3]]],
   );
 });

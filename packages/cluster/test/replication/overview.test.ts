@@ -1,23 +1,23 @@
 /** Tests the counts of partitions that a node leads, follows or has no leader for. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Commits } from '../../src/replication/leader/commits.ts';
+import { CommitTracker } from '../../src/replication/leader/commits.ts';
 import { LeaderState } from '../../src/replication/leader/leader-state.ts';
-import { Streams } from '../../src/replication/leader/streams.ts';
+import { OutgoingStreams } from '../../src/replication/leader/streams.ts';
 import { overviewOf } from '../../src/replication/overview.ts';
 import { Backlog } from '../../src/replication/backlog.ts';
-import { NOWHERE } from '../../src/replication/position.ts';
+import { ZERO_POSITION } from '../../src/replication/position.ts';
 import { Replica } from '../../src/replication/replica.ts';
 
 const TERM = { placement: 1, count: 1, node: 1 };
-const INVENTORY = { state: 'whole', commit: NOWHERE, tail: new Uint8Array(0), base: 0 } as const;
+const INVENTORY = { state: 'whole', commit: ZERO_POSITION, tail: new Uint8Array(0), base: 0 } as const;
 
 function replicaOf(partition: number): Replica {
   return new Replica(
     partition,
     { number: 1, replicas: [1, 2, 3].map((node) => ({ node, counts: true })) },
     0,
-    new Backlog({ copyKeys: () => 0 }, NOWHERE),
+    new Backlog({ copyKeys: () => 0 }, ZERO_POSITION),
   );
 }
 
@@ -30,13 +30,13 @@ function ledWith(partition: number, serves: boolean, ...caughtUp: readonly numbe
   replica.copy = { ...replica.copy, state: 'whole' };
   replica.role = { kind: 'candidate', term: TERM, votes: new Map(), dueMs: 0 };
   replica.role = { kind: 'leader', state };
-  const streams = caughtUp.map((to) => new Streams().open(to, { boot: 1, count: to }));
+  const streams = caughtUp.map((to) => new OutgoingStreams().open(to, { boot: 1, count: to }));
   for (const stream of streams) {
     stream.setProgress(partition, { phase: 'catching-up', inventory: INVENTORY });
     stream.setProgress(partition, { phase: 'replicating', number: 1 });
     stream.ack(1, 0);
   }
-  new Commits().regroup(state, streams, 1);
+  new CommitTracker().regroup(state, streams, 1);
   state.noteAbsences(1);
   state.writes = 10;
   state.touched = 5;

@@ -3,14 +3,14 @@
  * arrive in the next, and then the disks sync. Node 0 is the preferred leader.
  */
 import assert from 'node:assert/strict';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
-import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
-import type { Ballot, Append, Message, VoteRequest } from '@torc/cluster/replication/messages';
-import type { Position } from '@torc/cluster/replication/position';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
+import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
+import type { ElectionMessage, Append, Message, VoteRequest } from '@torc/cluster/replication/messages';
+import type { LogPosition } from '@torc/cluster/replication/position';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
 import type { Placement } from '@torc/cluster/replication/replica';
 import type { Term } from '@torc/cluster/replication/term';
-import { LeaderNode } from '@torc/sim/replication/leader-node';
+import { ReplicationNode } from '@torc/sim/replication/replication-node';
 
 export const LEASE_MS = LEADER_OPTIONS.leaseMs;
 
@@ -37,7 +37,7 @@ export class RaftGroup {
   readonly stalledDisks = new Set<number>();
   /** Messages for which this is true are lost. */
   drops: (envelope: Envelope) => boolean = () => false;
-  readonly #nodes: readonly LeaderNode[];
+  readonly #nodes: readonly ReplicationNode[];
   readonly #placement: Placement;
   readonly #isolated = new Set<number>();
   readonly #answered = new Set<number>();
@@ -50,7 +50,9 @@ export class RaftGroup {
   constructor({ size = 3, learners = [], ...options }: GroupOptions = {}) {
     const ids = Array.from({ length: size }, (_, node) => node);
     this.#placement = { number: 1, replicas: ids.map((node) => ({ node, counts: !learners.includes(node) })) };
-    this.#nodes = ids.map((node) => new LeaderNode({ node, options, probe: SILENT_PROBE, rate: 1, offsetMs: 0 }, 0));
+    this.#nodes = ids.map(
+      (node) => new ReplicationNode({ node, options, probe: NO_OP_PROBE, rate: 1, offsetMs: 0 }, 0),
+    );
     for (const node of ids) {
       this.#node(node).place(0, this.#placement, true, 0);
       for (const peer of this.#peersOf(node)) this.#node(node).leadership.connected(peer);
@@ -130,7 +132,7 @@ export class RaftGroup {
     return this.#begin(node, key, { kind: 'read' });
   }
 
-  #begin(node: number, key: string, request: Parameters<LeaderNode['run']>[0]['request']): () => boolean {
+  #begin(node: number, key: string, request: Parameters<ReplicationNode['run']>[0]['request']): () => boolean {
     assert.ok(this.serves(node));
     this.#operations += 1;
     const operation = this.#operations;
@@ -198,14 +200,14 @@ export class RaftGroup {
   }
 
   isCaughtUp(leader: number, follower: number): boolean {
-    return this.#node(leader).leadership.maintenance.servedOf(0)?.caughtUp.includes(follower) === true;
+    return this.#node(leader).leadership.maintenance.leaderReportOf(0)?.caughtUp.includes(follower) === true;
   }
 
-  copyStateOf(node: number): string | undefined {
+  dataStatusOf(node: number): string | undefined {
     return this.#node(node).leadership.maintenance.stateOf(0);
   }
 
-  positionOf(node: number): Position {
+  positionOf(node: number): LogPosition {
     const report = this.#node(node).leadership.maintenance.reportOf(0);
     assert.ok(report !== undefined);
     return report.position;
@@ -219,7 +221,7 @@ export class RaftGroup {
     return this.#messages(from, to, 0).filter((message) => message.type === 'append');
   }
 
-  ballots(from: number, to: number, start = 0): Ballot[] {
+  ballots(from: number, to: number, start = 0): ElectionMessage[] {
     return this.#messages(from, to, start).filter((message) => message.type === 'ballot');
   }
 
@@ -227,12 +229,12 @@ export class RaftGroup {
     return this.sent.slice(start).flatMap((sent) => (sent.from === from && sent.to === to ? [sent.message] : []));
   }
 
-  #turn(from: number, act: (node: LeaderNode) => void): void {
+  #turn(from: number, act: (node: ReplicationNode) => void): void {
     act(this.#node(from));
     const { sent, ended } = this.#node(from).flush(this.#nowMs);
     for (const { operation } of ended) this.#answered.add(operation);
     for (const { to, message, isDeferred } of sent) {
-      const envelope = { from, to, message: decodeLeader(encodeLeader(message)) };
+      const envelope = { from, to, message: decodeReplicationMessage(encodeReplicationMessage(message)) };
       this.sent.push(envelope);
       if (this.#isolated.has(from) || this.#isolated.has(to) || this.drops(envelope)) continue;
       this.#deferred.push(envelope);
@@ -243,8 +245,8 @@ export class RaftGroup {
     }
   }
 
-  #node(node: number): LeaderNode {
-    return this.#nodes[node] as LeaderNode;
+  #node(node: number): ReplicationNode {
+    return this.#nodes[node] as ReplicationNode;
   }
 
   #peersOf(node: number): number[] {

@@ -4,15 +4,15 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { RequestLog } from '../../src/replication/request-log.ts';
 import type { LoggedRequest } from '../../src/replication/messages.ts';
-import { NOWHERE, type Position } from '../../src/replication/position.ts';
+import { ZERO_POSITION, type LogPosition } from '../../src/replication/position.ts';
 
 const [MAX, REPLY_BYTES] = [8, 24];
 
-type Ran = LoggedRequest & { readonly at: Position };
+type Ran = LoggedRequest & { readonly at: LogPosition };
 
 function compare(names: RequestLog, all: readonly Ran[]): void {
   const kept = all.filter(({ stamp }) => stamp > names.since);
-  const listed = names.after(NOWHERE);
+  const listed = names.after(ZERO_POSITION);
   assert.equal(listed.length, kept.length);
   assert.ok(kept.length < MAX * 1.25 && names.replyBytes <= REPLY_BYTES);
   let leftBytes = names.replyBytes;
@@ -38,7 +38,7 @@ test('each request keeps its id, log position and reply across trims and catch-u
       const ran = { id, stamp: n + 1, reply, at: { term, number: n } };
       const gone = all.splice(Math.max(all.length - undone, 0));
       if (undone < 0) names.add(id, ran.at, ran.stamp, reply);
-      else names.replaceAfter(all.at(-1)?.at ?? NOWHERE, ran.at, [ran], 0);
+      else names.replaceAfter(all.at(-1)?.at ?? ZERO_POSITION, ran.at, [ran], 0);
       all.push(ran);
       names.trim(MAX, REPLY_BYTES);
       assert.ok(names.replyBytes >= reply.length);

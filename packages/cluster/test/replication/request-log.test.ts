@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RequestLog, NO_REPLY } from '../../src/replication/request-log.ts';
-import type { Position } from '../../src/replication/position.ts';
+import type { LogPosition } from '../../src/replication/position.ts';
 
 const name = (count: number): { node: number; boot: number; count: number } => ({ node: 1, boot: 1, count });
 const ONE = Uint8Array.of(1);
-const at = (count: number, number: number): Position => ({ term: { placement: 1, count, node: 1 }, number });
+const at = (count: number, number: number): LogPosition => ({ term: { placement: 1, count, node: 1 }, number });
 
 test('an executed request is found with its reply, and an unseen one is reported as new', () => {
   const requests = new RequestLog(100);

@@ -2,7 +2,7 @@
  * Computes the exact minimum number of replica moves, as a minimum-cost flow through partitions, domains and nodes. An
  * existing replica costs 0 and a new one 1. It shares the planner's domain bounds and shares, but not its algorithm.
  */
-import { domainsOf } from '../../src/placement/domains.ts';
+import { failureDomainsOf } from '../../src/placement/failure-domains.ts';
 import type { ClassPlan } from '../../src/placement/plan.ts';
 import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
 
@@ -77,7 +77,7 @@ class Flow {
  * shares. Throws if there is no such plan.
  */
 export function fewestMoves(topology: Topology, placed: PlacedClass, { shares }: ClassPlan): number {
-  const domains = domainsOf(topology.members, placed);
+  const domains = failureDomainsOf(topology.members, placed);
   const flow = new Flow();
   const source = flow.node();
   const sink = flow.node();

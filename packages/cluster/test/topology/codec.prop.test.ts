@@ -10,8 +10,8 @@ import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { addMember, bootstrap, changeMember } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
-import { planned } from '../support/changes.ts';
-import { drawCluster } from '../support/worlds.ts';
+import { withPlannedReplicas } from '../support/changes.ts';
+import { randomCluster } from '../support/random-clusters.ts';
 
 /** The document of the example in `docs/internals/formats/topology.md`. */
 function example(): Topology {
@@ -21,7 +21,7 @@ function example(): Topology {
     formatNumber: 1,
     partitionBits: 1,
     member: { id: 'n1', host: 'h1', ...place },
-    classes: [{ name: 'two', copies: 2, copiesByDc: [{ dc: 'd', copies: 2 }] }],
+    classes: [{ name: 'two', replicaCount: 2, replicaCountByDc: [{ dc: 'd', replicaCount: 2 }] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'two' }],
   });
   const at = { placementClass: 'two' };
@@ -41,8 +41,8 @@ function resealed(bytes: Uint8Array): Uint8Array {
 test('a topology survives an encoding round trip, and re-encodes to the same bytes', () => {
   for (let seed = 1; seed <= 150; seed += 1) {
     const random = new SimRandom(seed);
-    const drawn = drawCluster(random);
-    const topology = random.chance(0.7) ? planned(drawn) : drawn;
+    const drawn = randomCluster(random);
+    const topology = random.chance(0.7) ? withPlannedReplicas(drawn) : drawn;
     const bytes = encodeTopology(topology);
     const back = decodeTopology(bytes);
     assert.deepEqual(back, topology, `seed ${seed}`);

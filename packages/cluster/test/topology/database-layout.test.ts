@@ -6,13 +6,23 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { planChange } from '../../src/moves/change-plan.ts';
-import { withAttempt, withLayoutRequests, withStagingClass, withSwitch } from '../../src/moves/layout-steps.ts';
+import {
+  withSwitchAttempt,
+  withLayoutRequests,
+  withStagingClass,
+  withCompletedSwitch,
+} from '../../src/moves/layout-steps.ts';
 import { withUnshardedClass } from '../../src/moves/unsharded-class.ts';
-import { arcOf, partitionOfArc, partsOf } from '../../src/ring/doubling.ts';
+import { rangeIdOf, partitionOfRange, childPartitionsOf } from '../../src/ring/doubling.ts';
 import { firstPartitionOf } from '../../src/ring/partition-number.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
-import { closureOf, unshardedDatabases, withClosure, withLayout } from '../../src/topology/database-layout.ts';
-import { doublePartitions, edited } from '../../src/topology/edits.ts';
+import {
+  closedDatabasesOf,
+  unshardedDatabases,
+  withClosedDatabases,
+  withLayout,
+} from '../../src/topology/database-layout.ts';
+import { doublePartitions, withNextEpoch } from '../../src/topology/edits.ts';
 import { lastSwitchOf, layoutRequestsOf, STAGING_CLASS } from '../../src/topology/layout-changes.ts';
 import { classOf, type Topology, UNSHARDED_CLASS } from '../../src/topology/topology.ts';
 
@@ -29,7 +39,7 @@ function shardedRing(members: number): Topology {
     })),
     partitionBits: 3,
     predatesCollections: true,
-    classes: [{ name: 'default', copies: 3, copiesByDc: [] }],
+    classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
     buckets: [0, 1, 2].map((db) => ({ name: `db${db}`, db, conflict: 'latest', placementClass: 'default' })),
   });
 }
@@ -53,10 +63,10 @@ test('a version 4 topology is decoded from and encoded to the bytes of its fixtu
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-4', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
-    [bytes[8], unshardedDatabases(read), closureOf(read)],
+    [bytes[8], unshardedDatabases(read), closedDatabasesOf(read)],
     [4, [1, 2], { databases: [0, 2], owner: 'a' }],
   );
-  assert.deepEqual(encodeTopology(withClosure(ringOf(4), { databases: [0, 2], owner: 'a' })), bytes);
+  assert.deepEqual(encodeTopology(withClosedDatabases(ringOf(4), { databases: [0, 2], owner: 'a' })), bytes);
 });
 
 for (const [fixture, formatNumber, before] of [
@@ -74,7 +84,7 @@ for (const [fixture, formatNumber, before] of [
 
 test('a version 6 topology with a database in the staging class matches its fixture both ways', () => {
   const requested = withLayoutRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
-  const staged = withSwitch(withAttempt(withStagingClass(requested, 1), { db: 1, to: STAGING_CLASS }));
+  const staged = withCompletedSwitch(withSwitchAttempt(withStagingClass(requested, 1), { db: 1, to: STAGING_CLASS }));
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
@@ -94,7 +104,7 @@ test('allowing collections changes only the version byte and checksum of an enco
 });
 
 test('a topology with unsharded databases is invalid below format number 5', () => {
-  assert.throws(() => edited(ringOf(3), { formatNumber: 4 }), /too old for unsharded databases/);
+  assert.throws(() => withNextEpoch(ringOf(3), { formatNumber: 4 }), /too old for unsharded databases/);
 });
 
 test('doubling the partitions does not split or move the partition of an unsharded database', () => {
@@ -105,8 +115,8 @@ test('doubling the partitions does not split or move the partition of an unshard
     before?.placements.map(({ replicas }) => replicas),
   );
   const partition = firstPartitionOf(1, true) + 2;
-  assert.deepEqual(partsOf(partition, 2), [partition]);
-  assert.equal(partitionOfArc(arcOf(partition, 3), 9), partition);
+  assert.deepEqual(childPartitionsOf(partition, 2), [partition]);
+  assert.equal(partitionOfRange(rangeIdOf(partition, 3), 9), partition);
 });
 
 test('a membership change plan uses the actual size of an unsharded database that moves', () => {

@@ -9,12 +9,12 @@ import {
   putClass,
   removeMember,
   setVoters,
-  edited,
+  withNextEpoch,
 } from '../../src/topology/edits.ts';
-import { checked, faultsOf } from '../../src/topology/faults.ts';
+import { requireValidTopology, validationErrorsOf } from '../../src/topology/validation.ts';
 import { TopologyError, type Topology, type Bucket } from '../../src/topology/topology.ts';
-import { planned } from '../support/changes.ts';
-import { clusterOf, classWithReplicas, member } from '../support/worlds.ts';
+import { withPlannedReplicas } from '../support/changes.ts';
+import { clusterOf, classWithReplicas, member } from '../support/random-clusters.ts';
 
 const PLACE = { host: 'h1', rack: 'r1', dc: 'd1', weight: 100 };
 
@@ -30,7 +30,7 @@ function fresh(): Topology {
 }
 
 function three(): Topology {
-  return planned(clusterOf([member('a', 1), member('b', 2), member('c', 3)], 2, classWithReplicas(3)));
+  return withPlannedReplicas(clusterOf([member('a', 1), member('b', 2), member('c', 3)], 2, classWithReplicas(3)));
 }
 
 function refuses(edit: () => Topology, why: RegExp): void {
@@ -100,7 +100,7 @@ test('an edit that would make the topology invalid is rejected with the reason',
   refuses(() => setVoters(three(), [1, 1]), /contain a duplicate/);
   refuses(() => putClass(fresh(), classWithReplicas(16, 'many')), /requests 16 replicas/);
   refuses(
-    () => putClass(fresh(), { name: 'x', copies: 3, copiesByDc: [{ dc: 'd1', copies: 2 }] }),
+    () => putClass(fresh(), { name: 'x', replicaCount: 3, replicaCountByDc: [{ dc: 'd1', replicaCount: 2 }] }),
     /add up to 2 instead of 3/,
   );
   refuses(
@@ -116,7 +116,7 @@ test('an edit that would make the topology invalid is rejected with the reason',
 
 test('validation describes each problem of an invalid topology', () => {
   const sound = three();
-  assert.deepEqual(faultsOf(sound), []);
+  assert.deepEqual(validationErrorsOf(sound), []);
   const broken: readonly [Partial<Topology>, RegExp][] = [
     [{ epoch: 0 }, /0 is not a valid epoch/],
     [{ epoch: 2 ** 53 }, /is not a valid epoch/],
@@ -127,11 +127,11 @@ test('validation describes each problem of an invalid topology', () => {
     [{ members: sound.members.slice(1), voters: [2] }, /belongs to no member/],
   ];
   for (const [change, why] of broken) {
-    assert.match(faultsOf({ ...sound, ...change }).join(), why);
-    refuses(() => checked({ ...sound, ...change }), why);
+    assert.match(validationErrorsOf({ ...sound, ...change }).join(), why);
+    refuses(() => requireValidTopology({ ...sound, ...change }), why);
   }
 });
 
 function withBucket(bucket: Bucket): Topology {
-  return edited(fresh(), { buckets: [...fresh().buckets, bucket] });
+  return withNextEpoch(fresh(), { buckets: [...fresh().buckets, bucket] });
 }

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { changeMember } from '../../src/topology/edits.ts';
 import { changeReplicas, type ReplicaEdit } from '../../src/topology/replica-edits.ts';
 import { TopologyError, type Placement, type Topology } from '../../src/topology/topology.ts';
-import { clusterOf, classWithReplicas, member } from '../support/worlds.ts';
+import { clusterOf, classWithReplicas, member } from '../support/random-clusters.ts';
 
 const AT = { placementClass: 'class', partition: 1 } as const;
 

@@ -9,8 +9,8 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, copyWords } from '@torc/base/bytes';
-import type { Journal } from './journal.ts';
+import { copyBytes, copyViewBytes } from '@torc/base/bytes';
+import type { DraftJournal } from './draft-journal.ts';
 
 const NONE = -1;
 const LINK_BYTES = 4;
@@ -21,7 +21,7 @@ const MAX_SPLICED_BYTES = 0xffff;
 const SPARE_BYTES = 512;
 
 export class Draft {
-  readonly journal: Journal;
+  readonly journal: DraftJournal;
   /** The contents before the first splice. They must not change while the draft exists. */
   base: ByteRange;
   /** The size after the last splice. */
@@ -38,7 +38,7 @@ export class Draft {
   /** The capacity of the buffer behind `#content`, or 0 while `#content` is the read-only base. */
   #capacityBytes = 0;
 
-  constructor(journal: Journal, base: ByteRange) {
+  constructor(journal: DraftJournal, base: ByteRange) {
     this.journal = journal;
     this.base = base;
     this.#content = base;
@@ -78,7 +78,7 @@ export class Draft {
     let to = start;
     for (let at = this.#first; at !== NONE; at = words.getInt32(at, true)) {
       const length = SPLICE_HEAD_BYTES + words.getUint16(at + 8, true);
-      copyWords(words, at + LINK_BYTES, at + LINK_BYTES + length, into, to);
+      copyViewBytes(words, at + LINK_BYTES, at + LINK_BYTES + length, into, to);
       to += length;
     }
     return to;
@@ -131,7 +131,7 @@ export class Draft {
         bytes.copyWithin(to + insertedBytes, to + removedBytes, end);
       }
       const from = at + LINK_BYTES + SPLICE_HEAD_BYTES;
-      copyWords(splices, from, from + insertedBytes, words, to);
+      copyViewBytes(splices, from, from + insertedBytes, words, to);
       end += insertedBytes - removedBytes;
     }
     this.#unapplied = NONE;

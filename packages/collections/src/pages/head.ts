@@ -9,10 +9,10 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { readU32, readU53, writeU53 } from '@torc/base/bytes';
 import { halfSipHash13 } from '@torc/base/hash';
-import { BrokenCollection } from './broken-collection.ts';
+import { DamagedCollectionError } from './damaged-collection-error.ts';
 import type { Draft } from './draft.ts';
-import type { Journal } from './journal.ts';
-import { type CollectionId, type Identity, OWNER_PAGE, type PageStore } from './page-store.ts';
+import type { DraftJournal } from './draft-journal.ts';
+import { type CollectionId, type CollectionIdentity, OWNER_PAGE_NUMBER, type PageStore } from './page-store.ts';
 import type { Span } from './span.ts';
 
 const ENCODING = 1;
@@ -20,8 +20,8 @@ const PAGED = 1;
 /** The collection's field map is ordered by hash values (`field-map.ts`). */
 const HASHED = 2;
 
-export const FIELDS_AT = 4;
-export const TREE_HEAD_BYTES = 6;
+export const HEAD_FIELDS_OFFSET = 4;
+export const TREE_HEADER_BYTES = 6;
 const EMPTY_ROOT_BYTES = 4;
 const NEXT_PAGE_AT = 24;
 const PAGE_NUMBER_BYTES = 6;
@@ -30,23 +30,23 @@ const TWO_32 = 4294967296;
 
 /** Returns the head of a collection whose trees are empty and whose fields are zero. */
 export function emptyHead(treeCount: number, fieldBytes: number): ByteRange {
-  const treeBytes = TREE_HEAD_BYTES + EMPTY_ROOT_BYTES;
-  const head = ByteRange.of(new Uint8Array(FIELDS_AT + fieldBytes + treeCount * treeBytes));
+  const treeBytes = TREE_HEADER_BYTES + EMPTY_ROOT_BYTES;
+  const head = ByteRange.of(new Uint8Array(HEAD_FIELDS_OFFSET + fieldBytes + treeCount * treeBytes));
   head.bytes.set([ENCODING, 0, treeCount, fieldBytes]);
-  for (let at = FIELDS_AT + fieldBytes; at < head.end; at += treeBytes) head.bytes[at + 4] = EMPTY_ROOT_BYTES;
+  for (let at = HEAD_FIELDS_OFFSET + fieldBytes; at < head.end; at += treeBytes) head.bytes[at + 4] = EMPTY_ROOT_BYTES;
   return head;
 }
 
 /** Returns the timestamp in the id of the head that begins at `at`, or 0 if the collection has never had a page. */
-export function idStampIn(bytes: Uint8Array, at: number): number {
+export function readCollectionIdStamp(bytes: Uint8Array, at: number): number {
   const isPaged = ((bytes[at + 1] as number) & PAGED) !== 0;
-  return isPaged ? readU53(bytes, at + FIELDS_AT + (bytes[at + 3] as number) + 8) : 0;
+  return isPaged ? readU53(bytes, at + HEAD_FIELDS_OFFSET + (bytes[at + 3] as number) + 8) : 0;
 }
 
 /** Returns the id of the head that begins at `at`, unless the collection has never had a page. */
-export function idIn(bytes: Uint8Array, at: number): CollectionId | undefined {
-  const stamp = idStampIn(bytes, at);
-  const idAt = at + FIELDS_AT + (bytes[at + 3] as number);
+export function readCollectionId(bytes: Uint8Array, at: number): CollectionId | undefined {
+  const stamp = readCollectionIdStamp(bytes, at);
+  const idAt = at + HEAD_FIELDS_OFFSET + (bytes[at + 3] as number);
   return stamp === 0 ? undefined : { position: readU32(bytes, idAt), actor: readU32(bytes, idAt + 4), stamp };
 }
 
@@ -62,20 +62,20 @@ export function writePageNumber(words: DataView, at: number, number: number): vo
 }
 
 /** Returns a copy of a paged head with another id. Its pages must be stored under that id, with the same numbers. */
-export function withId(head: Uint8Array, { position, actor, stamp }: CollectionId): Uint8Array {
+export function headWithCollectionId(head: Uint8Array, { position, actor, stamp }: CollectionId): Uint8Array {
   const { bytes, words } = ByteRange.of(Uint8Array.from(head));
-  const at = FIELDS_AT + (bytes[3] as number);
+  const at = HEAD_FIELDS_OFFSET + (bytes[3] as number);
   words.setUint32(at, position, true);
   words.setUint32(at + 4, actor, true);
   writeU53(bytes, at + 8, stamp);
   return bytes;
 }
 
-export class Head {
+export class CollectionHead {
   readonly store: PageStore;
   readonly treeCount: number;
   /** Undefined until the collection has had a page. */
-  identity: Identity | undefined;
+  identity: CollectionIdentity | undefined;
   /** The offset of the first tree. */
   treesAt: number;
   /** Counts the splices of the head. Offsets into its contents are outdated when this number changes. */
@@ -88,14 +88,15 @@ export class Head {
 
   constructor(store: PageStore, content: ByteRange) {
     const { bytes, words, start, end } = content;
-    if (end - start < FIELDS_AT || bytes[start] !== ENCODING) throw new BrokenCollection('unknown encoding');
+    if (end - start < HEAD_FIELDS_OFFSET || bytes[start] !== ENCODING)
+      throw new DamagedCollectionError('unknown encoding');
     this.store = store;
     this.#opened = content;
     this.#flags = bytes[start + 1] as number;
     this.treeCount = bytes[start + 2] as number;
-    this.#identityAt = FIELDS_AT + (bytes[start + 3] as number);
+    this.#identityAt = HEAD_FIELDS_OFFSET + (bytes[start + 3] as number);
     this.treesAt = this.#identityAt + ((this.#flags & PAGED) === 0 ? 0 : IDENTITY_BYTES);
-    if (start + this.treesAt > end) throw new BrokenCollection('the head is truncated');
+    if (start + this.treesAt > end) throw new DamagedCollectionError('the head is truncated');
     if ((this.#flags & PAGED) === 0) return;
     const at = start + this.#identityAt;
     this.identity = {
@@ -114,7 +115,7 @@ export class Head {
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */
-  get journal(): Journal {
+  get journal(): DraftJournal {
     return (this.#draft as Draft).journal;
   }
 
@@ -129,13 +130,13 @@ export class Head {
   }
 
   setHashed(): void {
-    this.#identified();
+    this.#ensureIdentity();
     this.#setFlag(HASHED);
   }
 
   /** Hashes a field with the collection's secret seed, so that clients cannot construct collisions. */
   hash({ bytes, start, end }: Span): number {
-    const { seed0, seed1 } = this.identity as Identity;
+    const { seed0, seed1 } = this.identity as CollectionIdentity;
     return halfSipHash13(bytes, start, end, seed0, seed1);
   }
 
@@ -146,7 +147,7 @@ export class Head {
 
   /** Adds a page, and returns its buffer, which the caller must fill. Its number is `nextPage - 1` afterwards. */
   createPage(sizeBytes: number): ByteRange {
-    const page = this.store.create(this.#identified(), this.#nextPage, sizeBytes);
+    const page = this.store.create(this.#ensureIdentity(), this.#nextPage, sizeBytes);
     this.#nextPage += 1;
     const at = this.splice(this.#identityAt + NEXT_PAGE_AT, PAGE_NUMBER_BYTES, PAGE_NUMBER_BYTES);
     writePageNumber(this.journal.words, at, this.#nextPage);
@@ -155,20 +156,20 @@ export class Head {
 
   readPage(number: number): ByteRange {
     const page = this.identity === undefined ? undefined : this.store.read(this.identity, number);
-    if (page === undefined) throw new BrokenCollection(`page ${number} is missing`);
+    if (page === undefined) throw new DamagedCollectionError(`page ${number} is missing`);
     return page;
   }
 
   editPage(number: number, content: ByteRange): Draft {
-    return this.store.edit(this.identity as Identity, number, content);
+    return this.store.edit(this.identity as CollectionIdentity, number, content);
   }
 
   freePage(number: number, sizeBytes: number): void {
-    this.store.free(this.identity as Identity, number, sizeBytes);
+    this.store.free(this.identity as CollectionIdentity, number, sizeBytes);
   }
 
   /** Replaces the identity of a paged collection, whose pages have been copied with their numbers. */
-  setIdentity(identity: Identity): void {
+  setIdentity(identity: CollectionIdentity): void {
     const at = this.splice(this.#identityAt, this.identity === undefined ? 0 : IDENTITY_BYTES, IDENTITY_BYTES);
     const { bytes, words } = this.journal;
     words.setUint32(at, identity.position, true);
@@ -180,11 +181,11 @@ export class Head {
     this.identity = identity;
   }
 
-  #identified(): Identity {
+  #ensureIdentity(): CollectionIdentity {
     if (this.identity !== undefined) return this.identity;
     this.#setFlag(PAGED);
     const identity = this.store.identify();
-    this.#nextPage = OWNER_PAGE + 1;
+    this.#nextPage = OWNER_PAGE_NUMBER + 1;
     this.setIdentity(identity);
     this.treesAt += IDENTITY_BYTES;
     return identity;

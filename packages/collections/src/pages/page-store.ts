@@ -12,18 +12,18 @@ export interface CollectionId {
 }
 
 /** The values that a collection gets together with its first page. */
-export interface Identity extends CollectionId {
+export interface CollectionIdentity extends CollectionId {
   /** The secret key of the hash function for fields, as two 32-bit words. */
   readonly seed0: number;
   readonly seed1: number;
 }
 
 /** The number of the page that names the collection's key. */
-export const OWNER_PAGE = 0;
+export const OWNER_PAGE_NUMBER = 0;
 
 /** The first byte of a page is one of these kinds, or else the level of a tree node. */
-export const OVERFLOW_KIND = 0xfe;
-export const OWNER_KIND = 0xff;
+export const OVERFLOW_PAGE_KIND = 0xfe;
+export const OWNER_PAGE_KIND = 0xff;
 
 /**
  * All changes are pending until the store's owner applies them together. Any method may throw, for example to ask for a
@@ -45,7 +45,7 @@ export interface PageStore {
   /** Like `edit`, for the head. */
   editHead(content: ByteRange): Draft;
   /** Chooses the collection's identity, and creates its owner page. */
-  identify(): Identity;
+  identify(): CollectionIdentity;
   /** Reports that a subtree was detached, so that its pages are freed later. */
   detached?(id: CollectionId): void;
 }

@@ -1,6 +1,6 @@
 /** A borrowed range of bytes: a command's argument, or a key or value inside a page. */
-import { compareBytes, copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
-import { cutRange } from '@torc/base/slab';
+import { compareBytes, copyBytes, copyViewBytes, equalBytes } from '@torc/base/bytes';
+import { allocateSlabRange } from '@torc/base/slab';
 
 export class Span {
   readonly bytes: Uint8Array;
@@ -35,7 +35,7 @@ export class Span {
 
   /** Returns a copy, which stays valid after the collection has changed. It should not outlive the request. */
   copy(): Span {
-    const { bytes, words, start, end } = cutRange(this.end - this.start);
+    const { bytes, words, start, end } = allocateSlabRange(this.end - this.start);
     this.copyTo(bytes, words, start);
     return new Span(bytes, start, end, words);
   }
@@ -43,7 +43,7 @@ export class Span {
   /** Copies the bytes to offset `at`, and returns the end offset. `words` must be a view of `into`. */
   copyTo(into: Uint8Array, words: DataView, at: number): number {
     if (this.words === undefined) copyBytes(this.bytes, this.start, this.end, into, at);
-    else copyWords(this.words, this.start, this.end, words, at);
+    else copyViewBytes(this.words, this.start, this.end, words, at);
     return at + this.end - this.start;
   }
 
@@ -56,4 +56,4 @@ export class Span {
   }
 }
 
-export const EMPTY: Span = Span.of(new Uint8Array(0));
+export const EMPTY_SPAN: Span = Span.of(new Uint8Array(0));

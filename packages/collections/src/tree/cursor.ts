@@ -6,11 +6,11 @@
  * anywhere in the collection. It may still be passed to that edit. Use `Span.copy` to keep it for longer.
  */
 import { assert } from '@torc/base/assert';
-import { BrokenCollection } from '../pages/broken-collection.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { Span } from '../pages/span.ts';
 import { freeOverflows, keyOf, valueOf } from './entry.ts';
 import { insertEntry, replaceValue } from './insertion.ts';
-import { Node, prefixOf } from './node.ts';
+import { Node, keyPrefixOf } from './node.ts';
 import { removeSlots } from './removal.ts';
 import type { Root } from './root.ts';
 import { scanLeaf, searchInner, searchLeaf, searchRank } from './search.ts';
@@ -41,7 +41,7 @@ export class Cursor {
 
   /** Moves to the entry with this key. If there is none, returns false, and `insert` will put the key in its place. */
   find(key: Span): boolean {
-    const prefix = prefixOf(key);
+    const prefix = keyPrefixOf(key);
     let node = this.#openRoot();
     while (node.level > 0) {
       searchInner(node, key, prefix);
@@ -218,7 +218,8 @@ export class Cursor {
   #checkCounts(fromDepth: number): void {
     for (let at = fromDepth; at < this.#depth; at += 1) {
       const node = this.#path[at] as Node;
-      if (node.countOf(0, node.slotCount) !== node.count) throw new BrokenCollection('a node has the wrong count');
+      if (node.countOf(0, node.slotCount) !== node.count)
+        throw new DamagedCollectionError('a node has the wrong count');
     }
   }
 

@@ -2,18 +2,18 @@
  * The entries of a leaf. A body is normally the key followed by the value. A large entry is stored in an overflow page
  * instead, and leaves a stub:
  *
- *     stub           the first `STUB_KEY_BYTES` of the key | u48 overflow page | u32 length of the whole key
- *     overflow page  u8 `OVERFLOW_KIND` | the whole key, if the stub does not hold it | value
+ *     stub           the first `MAX_KEY_PREFIX_BYTES` of the key | u48 overflow page | u32 length of the whole key
+ *     overflow page  u8 `OVERFLOW_PAGE_KIND` | the whole key, if the stub does not hold it | value
  */
 import { compareBytes } from '@torc/base/bytes';
-import { BrokenCollection } from '../pages/broken-collection.ts';
-import { type Head, readPageNumber, writePageNumber } from '../pages/head.ts';
-import { OVERFLOW_KIND } from '../pages/page-store.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
+import { type CollectionHead, readPageNumber, writePageNumber } from '../pages/head.ts';
+import { OVERFLOW_PAGE_KIND } from '../pages/page-store.ts';
 import { Span } from '../pages/span.ts';
-import { IN_HEAD, LEAF_SLOT_BYTES, type Node, prefixOf } from './node.ts';
+import { ROOT_PAGE_NUMBER, LEAF_SLOT_BYTES, type Node, keyPrefixOf } from './node.ts';
 
 /** The longest key that a stub holds, and the longest separator. */
-export const STUB_KEY_BYTES = 128;
+export const MAX_KEY_PREFIX_BYTES = 128;
 const STUB_TAIL_BYTES = 10;
 const OVERFLOWS = 0x8000;
 
@@ -28,7 +28,7 @@ export class NewEntry {
   constructor(leaf: Node, key: Span, value: Span, replacedBytes: number) {
     const { head } = leaf.root;
     const isInline = fitsInline(leaf, key.length, value.length, replacedBytes);
-    this.key = isInline || key.length <= STUB_KEY_BYTES ? key : key.slice(0, STUB_KEY_BYTES);
+    this.key = isInline || key.length <= MAX_KEY_PREFIX_BYTES ? key : key.slice(0, MAX_KEY_PREFIX_BYTES);
     this.rest = isInline ? value : writeOverflow(head, key, value);
     this.#flags = isInline ? 0 : OVERFLOWS;
   }
@@ -38,7 +38,7 @@ export class NewEntry {
   }
 
   writeSlot(words: DataView, at: number): void {
-    words.setUint32(at, prefixOf(this.key));
+    words.setUint32(at, keyPrefixOf(this.key));
     words.setUint16(at + 4, this.bodyBytes, true);
     words.setUint16(at + 6, this.key.length | this.#flags, true);
   }
@@ -51,15 +51,15 @@ export class NewEntry {
 function fitsInline(leaf: Node, keyBytes: number, valueBytes: number, replacedBytes: number): boolean {
   const { inlineBytes, rootBytes } = leaf.root.head.store.sizes;
   const bodyBytes = keyBytes + valueBytes;
-  if (bodyBytes <= inlineBytes || bodyBytes <= Math.min(keyBytes, STUB_KEY_BYTES) + STUB_TAIL_BYTES) return true;
-  return leaf.page === IN_HEAD && leaf.sizeBytes - replacedBytes + LEAF_SLOT_BYTES + bodyBytes <= rootBytes;
+  if (bodyBytes <= inlineBytes || bodyBytes <= Math.min(keyBytes, MAX_KEY_PREFIX_BYTES) + STUB_TAIL_BYTES) return true;
+  return leaf.page === ROOT_PAGE_NUMBER && leaf.sizeBytes - replacedBytes + LEAF_SLOT_BYTES + bodyBytes <= rootBytes;
 }
 
 /** Creates the overflow page, and returns the part of the stub that follows the key. */
-function writeOverflow(head: Head, key: Span, value: Span): Span {
-  const hasKey = key.length > STUB_KEY_BYTES;
+function writeOverflow(head: CollectionHead, key: Span, value: Span): Span {
+  const hasKey = key.length > MAX_KEY_PREFIX_BYTES;
   const { bytes, words, start } = head.createPage(1 + (hasKey ? key.length : 0) + value.length);
-  bytes[start] = OVERFLOW_KIND;
+  bytes[start] = OVERFLOW_PAGE_KIND;
   value.copyTo(bytes, words, hasKey ? key.copyTo(bytes, words, start + 1) : start + 1);
   const tail = head.journal.allocate(STUB_TAIL_BYTES);
   writePageNumber(tail.words, tail.start, head.nextPage - 1);
@@ -67,7 +67,7 @@ function writeOverflow(head: Head, key: Span, value: Span): Span {
   return new Span(tail.bytes, tail.start, tail.end, tail.words);
 }
 
-export function overflows(leaf: Node, index: number): boolean {
+export function hasOverflowPage(leaf: Node, index: number): boolean {
   return (leaf.words.getUint16(leaf.slotAt(index) + 6, true) & OVERFLOWS) !== 0;
 }
 
@@ -87,7 +87,8 @@ export function keyOf(leaf: Node, index: number, bodyAt: number): Span {
 }
 
 export function valueOf(leaf: Node, index: number, bodyAt: number): Span {
-  if (overflows(leaf, index)) return readOverflow(leaf, index, bodyAt).slice(overflowKeyBytes(leaf, index, bodyAt));
+  if (hasOverflowPage(leaf, index))
+    return readOverflow(leaf, index, bodyAt).slice(overflowKeyBytes(leaf, index, bodyAt));
   return leaf.span(bodyAt + storedKeyBytes(leaf, index), bodyAt + leaf.bodyBytes(index));
 }
 
@@ -101,7 +102,7 @@ export function compareWithEntry(key: Span, leaf: Node, index: number): number {
   const order = compareBytes(
     key.bytes,
     key.start,
-    Math.min(key.end, key.start + STUB_KEY_BYTES),
+    Math.min(key.end, key.start + MAX_KEY_PREFIX_BYTES),
     leaf.bytes,
     bodyAt,
     keyEnd,
@@ -117,7 +118,7 @@ export function overflowPageOf(leaf: Node, index: number, bodyAt: number): numbe
 export function freeOverflows(leaf: Node, from: number, to: number): void {
   const { head } = leaf.root;
   for (let index = from; index < to; index += 1) {
-    if (overflows(leaf, index)) {
+    if (hasOverflowPage(leaf, index)) {
       head.freePage(overflowPageOf(leaf, index, leaf.bodyAt(index)), head.store.sizes.leafBytes);
     }
   }
@@ -125,17 +126,17 @@ export function freeOverflows(leaf: Node, from: number, to: number): void {
 
 /** The number of key bytes in the entry's overflow page, or 0 if the leaf holds the whole key. */
 function overflowKeyBytes(leaf: Node, index: number, bodyAt: number): number {
-  if (!overflows(leaf, index)) return 0;
+  if (!hasOverflowPage(leaf, index)) return 0;
   const keyBytes = leaf.words.getUint32(bodyAt + storedKeyBytes(leaf, index) + 6, true);
-  return keyBytes > STUB_KEY_BYTES ? keyBytes : 0;
+  return keyBytes > MAX_KEY_PREFIX_BYTES ? keyBytes : 0;
 }
 
 /** Returns the contents of the entry's overflow page, without the kind. */
 function readOverflow(leaf: Node, index: number, bodyAt: number): Span {
   const page = overflowPageOf(leaf, index, bodyAt);
   const { bytes, words, start, end } = leaf.root.head.readPage(page);
-  if (end - start <= overflowKeyBytes(leaf, index, bodyAt) || bytes[start] !== OVERFLOW_KIND) {
-    throw new BrokenCollection(`page ${page} is not an overflow page`);
+  if (end - start <= overflowKeyBytes(leaf, index, bodyAt) || bytes[start] !== OVERFLOW_PAGE_KIND) {
+    throw new DamagedCollectionError(`page ${page} is not an overflow page`);
   }
   return new Span(bytes, start + 1, end, words);
 }

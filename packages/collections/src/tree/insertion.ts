@@ -1,16 +1,24 @@
 /** Adds or replaces the entry at the end of a path, and splits the nodes that become too large. */
-import { copyWords } from '@torc/base/bytes';
-import { EMPTY, type Span } from '../pages/span.ts';
-import { freeOverflows, keyOf, NewEntry, overflows, STUB_KEY_BYTES, storedKey, storedKeyBytes } from './entry.ts';
+import { copyViewBytes } from '@torc/base/bytes';
+import { EMPTY_SPAN, type Span } from '../pages/span.ts';
 import {
-  type Child,
-  IN_HEAD,
+  freeOverflows,
+  keyOf,
+  NewEntry,
+  hasOverflowPage,
+  MAX_KEY_PREFIX_BYTES,
+  storedKey,
+  storedKeyBytes,
+} from './entry.ts';
+import {
+  type ChildReference,
+  ROOT_PAGE_NUMBER,
   INNER_SLOT_BYTES,
   LEAF_SLOT_BYTES,
   type Node,
-  NODE_HEAD_BYTES,
+  NODE_HEADER_BYTES,
   writeInnerSlot,
-  writeNodeHead,
+  writeNodeHeader,
 } from './node.ts';
 
 /**
@@ -27,7 +35,7 @@ export function insertEntry(path: readonly Node[], depth: number, key: Span, val
   const leaf = path[depth] as Node;
   const { index, root } = leaf;
   const entry = new NewEntry(leaf, key, value, 0);
-  const isFull = depth > 0 && leaf.sizeBytes + LEAF_SLOT_BYTES + entry.bodyBytes > limitOf(leaf);
+  const isFull = depth > 0 && leaf.sizeBytes + LEAF_SLOT_BYTES + entry.bodyBytes > maxNodeBytes(leaf);
   const place = isFull ? placeOf(path, depth, key) : 'inside';
   if (place !== 'inside') {
     addToParent(path[depth - 1] as Node, startLeaf(leaf, entry, place), place);
@@ -49,7 +57,7 @@ export function replaceValue(path: readonly Node[], depth: number, value: Span):
   const { index } = leaf;
   const bodyAt = leaf.bodyAt(index);
   const bodyBytes = leaf.bodyBytes(index);
-  if (!overflows(leaf, index) && storedKeyBytes(leaf, index) + value.length === bodyBytes) {
+  if (!hasOverflowPage(leaf, index) && storedKeyBytes(leaf, index) + value.length === bodyBytes) {
     const at = leaf.splice(bodyAt + bodyBytes - value.length, value.length, value.length);
     value.copyTo(leaf.journal.bytes, leaf.journal.words, at);
   } else {
@@ -64,9 +72,9 @@ export function replaceValue(path: readonly Node[], depth: number, value: Span):
   leaf.root.finishEdit(0);
 }
 
-export function limitOf({ level, page, root }: Node): number {
+export function maxNodeBytes({ level, page, root }: Node): number {
   const { sizes } = root.head.store;
-  return page === IN_HEAD ? sizes.rootBytes : level === 0 ? sizes.leafBytes : sizes.innerBytes;
+  return page === ROOT_PAGE_NUMBER ? sizes.rootBytes : level === 0 ? sizes.leafBytes : sizes.innerBytes;
 }
 
 function placeOf(path: readonly Node[], depth: number, key: Span): Place {
@@ -82,18 +90,18 @@ function placeOf(path: readonly Node[], depth: number, key: Span): Place {
 }
 
 /** Creates a leaf with one entry, as the neighbour of the full leaf at an end of the tree. */
-function startLeaf(full: Node, entry: NewEntry, place: Place): Child {
+function startLeaf(full: Node, entry: NewEntry, place: Place): ChildReference {
   const { head } = full.root;
-  const { bytes, words, start } = head.createPage(NODE_HEAD_BYTES + LEAF_SLOT_BYTES + entry.bodyBytes);
-  writeNodeHead(words, start, 0, 1);
-  entry.writeSlot(words, start + NODE_HEAD_BYTES);
-  entry.writeBody(bytes, words, start + NODE_HEAD_BYTES + LEAF_SLOT_BYTES);
+  const { bytes, words, start } = head.createPage(NODE_HEADER_BYTES + LEAF_SLOT_BYTES + entry.bodyBytes);
+  writeNodeHeader(words, start, 0, 1);
+  entry.writeSlot(words, start + NODE_HEADER_BYTES);
+  entry.writeBody(bytes, words, start + NODE_HEADER_BYTES + LEAF_SLOT_BYTES);
   const last = full.slotCount - 1;
-  const separator = place === 'front' ? EMPTY : separatorOf(storedKey(full, last, full.bodyAt(last)), entry.key);
+  const separator = place === 'front' ? EMPTY_SPAN : separatorOf(storedKey(full, last, full.bodyAt(last)), entry.key);
   return { separator, page: head.nextPage - 1, count: 1 };
 }
 
-function addToParent(parent: Node, child: Child, place: Place): void {
+function addToParent(parent: Node, child: ChildReference, place: Place): void {
   parent.insertChild(place === 'front' ? 0 : parent.index + 1, child);
 }
 
@@ -104,7 +112,7 @@ function propagate(path: readonly Node[], depth: number, added: number, place: P
     const node = path[at] as Node;
     const parent = path[at - 1] as Node;
     hasGrown &&= mustSplit(node);
-    const right: Child | undefined = hasGrown ? split(node, place) : undefined;
+    const right: ChildReference | undefined = hasGrown ? split(node, place) : undefined;
     if (right !== undefined) addToParent(parent, right, 'inside');
     if (right !== undefined || added > 0) parent.setCount(parent.index, node.count + added - (right?.count ?? 0));
   }
@@ -113,11 +121,11 @@ function propagate(path: readonly Node[], depth: number, added: number, place: P
 }
 
 function mustSplit(node: Node): boolean {
-  return node.sizeBytes > limitOf(node) && node.slotCount >= (node.level === 0 ? 2 : MIN_SPLIT_CHILDREN);
+  return node.sizeBytes > maxNodeBytes(node) && node.slotCount >= (node.level === 0 ? 2 : MIN_SPLIT_CHILDREN);
 }
 
 /** Moves the last slots of a page to a new page, and returns the new page. */
-function split(node: Node, place: Place): Child {
+function split(node: Node, place: Place): ChildReference {
   node.reload();
   const { slotCount } = node;
   const middle = place === 'inside' ? middleOf(node) : place === 'front' ? 1 : slotCount - 1;
@@ -132,12 +140,12 @@ function splitRoot(root: Node): void {
   const middle = middleOf(root);
   const left = copyToPage(root, 0, middle);
   const right = copyToPage(root, middle, root.slotCount);
-  const slotsEnd = NODE_HEAD_BYTES + 2 * INNER_SLOT_BYTES;
+  const slotsEnd = NODE_HEADER_BYTES + 2 * INNER_SLOT_BYTES;
   const at = root.splice(root.start, root.sizeBytes, slotsEnd + right.separator.length);
   const { bytes, words } = root.journal;
-  writeNodeHead(words, at, root.level + 1, 2);
-  writeInnerSlot(words, at + NODE_HEAD_BYTES, left);
-  writeInnerSlot(words, at + NODE_HEAD_BYTES + INNER_SLOT_BYTES, right);
+  writeNodeHeader(words, at, root.level + 1, 2);
+  writeInnerSlot(words, at + NODE_HEADER_BYTES, left);
+  writeInnerSlot(words, at + NODE_HEADER_BYTES + INNER_SLOT_BYTES, right);
   right.separator.copyTo(bytes, words, at + slotsEnd);
 }
 
@@ -145,34 +153,34 @@ function splitRoot(root: Node): void {
 function middleOf(node: Node): number {
   if (node.level > 0) return node.slotCount >>> 1;
   let index = 0;
-  for (let bytes = NODE_HEAD_BYTES; 2 * bytes < node.sizeBytes && index < node.slotCount - 1; index += 1) {
+  for (let bytes = NODE_HEADER_BYTES; 2 * bytes < node.sizeBytes && index < node.slotCount - 1; index += 1) {
     bytes += LEAF_SLOT_BYTES + node.bodyBytes(index);
   }
   return index;
 }
 
-function copyToPage(node: Node, from: number, to: number): Child {
+function copyToPage(node: Node, from: number, to: number): ChildReference {
   const { head } = node.root;
   const bodiesAt = node.bodyAt(from);
   const bodiesEnd = node.bodyAt(to);
-  const slotsEnd = NODE_HEAD_BYTES + (to - from) * node.slotBytes;
+  const slotsEnd = NODE_HEADER_BYTES + (to - from) * node.slotBytes;
   const { words, start } = head.createPage(slotsEnd + bodiesEnd - bodiesAt);
-  writeNodeHead(words, start, node.level, to - from);
-  copyWords(node.words, node.slotAt(from), node.slotAt(to), words, start + NODE_HEAD_BYTES);
-  copyWords(node.words, bodiesAt, bodiesEnd, words, start + slotsEnd);
+  writeNodeHeader(words, start, node.level, to - from);
+  copyViewBytes(node.words, node.slotAt(from), node.slotAt(to), words, start + NODE_HEADER_BYTES);
+  copyViewBytes(node.words, bodiesAt, bodiesEnd, words, start + slotsEnd);
   return { separator: separatorBefore(node, from), page: head.nextPage - 1, count: node.countOf(from, to) };
 }
 
 function separatorBefore(node: Node, index: number): Span {
-  if (index === 0) return EMPTY;
+  if (index === 0) return EMPTY_SPAN;
   if (node.level > 0) return node.separatorAt(index);
   return separatorOf(storedKey(node, index - 1, node.bodyAt(index - 1)), storedKey(node, index, node.bodyAt(index)));
 }
 
-/** Returns the shortest prefix of `right` that is greater than `left`, up to `STUB_KEY_BYTES`. */
+/** Returns the shortest prefix of `right` that is greater than `left`, up to `MAX_KEY_PREFIX_BYTES`. */
 function separatorOf(left: Span, right: Span): Span {
-  const limit = Math.min(left.length, right.length, STUB_KEY_BYTES);
+  const limit = Math.min(left.length, right.length, MAX_KEY_PREFIX_BYTES);
   let shared = 0;
   while (shared < limit && left.bytes[left.start + shared] === right.bytes[right.start + shared]) shared += 1;
-  return right.slice(0, Math.min(shared + 1, right.length, STUB_KEY_BYTES));
+  return right.slice(0, Math.min(shared + 1, right.length, MAX_KEY_PREFIX_BYTES));
 }

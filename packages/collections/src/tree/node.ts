@@ -12,40 +12,40 @@
  * An edit records splices, and leaves `bytes` as it was. Call `reload` before reading an edited node.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { NO_RANGE } from '@torc/base/byte-range';
-import { BrokenCollection } from '../pages/broken-collection.ts';
+import { EMPTY_RANGE } from '@torc/base/byte-range';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { Draft } from '../pages/draft.ts';
 import { readPageNumber, writePageNumber } from '../pages/head.ts';
-import type { Journal } from '../pages/journal.ts';
+import type { DraftJournal } from '../pages/draft-journal.ts';
 import { Span } from '../pages/span.ts';
 import type { Root } from './root.ts';
 
 /** The page number that stands for the root. */
-export const IN_HEAD = -1;
-export const NODE_HEAD_BYTES = 4;
+export const ROOT_PAGE_NUMBER = -1;
+export const NODE_HEADER_BYTES = 4;
 export const LEAF_SLOT_BYTES = 8;
 export const INNER_SLOT_BYTES = 16;
 
 /** A reference to a subtree, as an inner slot holds it. */
-export interface Child {
+export interface ChildReference {
   readonly separator: Span;
   readonly page: number;
   readonly count: number;
 }
 
 /** Returns the first four bytes of a key as a big-endian number, padded with zeros. */
-export function prefixOf({ bytes, start, end }: Span): number {
+export function keyPrefixOf({ bytes, start, end }: Span): number {
   let prefix = 0;
   for (let at = start; at < start + 4; at += 1) prefix = (prefix << 8) | (at < end ? (bytes[at] as number) : 0);
   return prefix >>> 0;
 }
 
-export function writeNodeHead(words: DataView, at: number, level: number, slotCount: number): void {
+export function writeNodeHeader(words: DataView, at: number, level: number, slotCount: number): void {
   words.setUint32(at, level | (slotCount << 16), true);
 }
 
-export function writeInnerSlot(words: DataView, at: number, { separator, page, count }: Child): void {
-  words.setUint32(at, prefixOf(separator));
+export function writeInnerSlot(words: DataView, at: number, { separator, page, count }: ChildReference): void {
+  words.setUint32(at, keyPrefixOf(separator));
   words.setUint16(at + 4, separator.length, true);
   writePageNumber(words, at + 6, page);
   words.setUint32(at + 12, count, true);
@@ -53,9 +53,9 @@ export function writeInnerSlot(words: DataView, at: number, { separator, page, c
 
 export class Node {
   readonly root: Root;
-  page: number = IN_HEAD;
-  bytes: Uint8Array = NO_RANGE.bytes;
-  words: DataView = NO_RANGE.words;
+  page: number = ROOT_PAGE_NUMBER;
+  bytes: Uint8Array = EMPTY_RANGE.bytes;
+  words: DataView = EMPTY_RANGE.words;
   start = 0;
   end = 0;
   level = 0;
@@ -67,7 +67,7 @@ export class Node {
   count = 0;
   /** The slot that a cursor's path goes through. */
   index = 0;
-  #content: ByteRange = NO_RANGE;
+  #content: ByteRange = EMPTY_RANGE;
   #draft: Draft | undefined;
 
   constructor(root: Root) {
@@ -78,9 +78,9 @@ export class Node {
     const { root } = this;
     const content = root.head.content();
     const start = content.start + root.nodeAt;
-    this.page = IN_HEAD;
+    this.page = ROOT_PAGE_NUMBER;
     this.count = root.count;
-    this.#show(content, start, start + root.sizeBytes);
+    this.#load(content, start, start + root.sizeBytes);
     return this;
   }
 
@@ -94,24 +94,24 @@ export class Node {
     this.page = page;
     this.count = count;
     this.#draft = undefined;
-    if (content.end - content.start < NODE_HEAD_BYTES) throw new BrokenCollection(`page ${page} is not a node`);
-    this.#show(content, content.start, content.end);
+    if (content.end - content.start < NODE_HEADER_BYTES) throw new DamagedCollectionError(`page ${page} is not a node`);
+    this.#load(content, content.start, content.end);
     if (this.level !== level || (level === 0 && this.slotCount !== count)) {
-      throw new BrokenCollection(`page ${page} does not match its parent`);
+      throw new DamagedCollectionError(`page ${page} does not match its parent`);
     }
     return this;
   }
 
   /** Makes the edits so far visible. */
   reload(): void {
-    if (this.page === IN_HEAD) this.openRoot();
+    if (this.page === ROOT_PAGE_NUMBER) this.openRoot();
     else if (this.#draft !== undefined) {
       const content = this.#draft.content();
-      this.#show(content, content.start, content.end);
+      this.#load(content, content.start, content.end);
     }
   }
 
-  #show(content: ByteRange, start: number, end: number): void {
+  #load(content: ByteRange, start: number, end: number): void {
     const { words } = content;
     const head = words.getInt32(start, true);
     this.#content = content;
@@ -126,7 +126,7 @@ export class Node {
   }
 
   slotAt(index: number): number {
-    return this.start + NODE_HEAD_BYTES + index * this.slotBytes;
+    return this.start + NODE_HEADER_BYTES + index * this.slotBytes;
   }
 
   bodyBytes(index: number): number {
@@ -176,8 +176,8 @@ export class Node {
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */
-  get journal(): Journal {
-    return this.page === IN_HEAD ? this.root.head.journal : (this.#draft as Draft).journal;
+  get journal(): DraftJournal {
+    return this.page === ROOT_PAGE_NUMBER ? this.root.head.journal : (this.#draft as Draft).journal;
   }
 
   /**
@@ -187,7 +187,7 @@ export class Node {
   splice(at: number, removedBytes: number, insertedBytes: number): number {
     const { root } = this;
     this.sizeBytes += insertedBytes - removedBytes;
-    if (this.page !== IN_HEAD) {
+    if (this.page !== ROOT_PAGE_NUMBER) {
       this.#draft ??= root.head.editPage(this.page, this.#content);
       return this.#draft.splice(at - this.start, removedBytes, insertedBytes);
     }
@@ -215,7 +215,7 @@ export class Node {
     this.journal.words.setUint32(at, count, true);
   }
 
-  insertChild(index: number, child: Child): void {
+  insertChild(index: number, child: ChildReference): void {
     this.insertSpan(this.bodyAt(index), child.separator);
     const at = this.splice(this.slotAt(index), 0, INNER_SLOT_BYTES);
     writeInnerSlot(this.journal.words, at, child);

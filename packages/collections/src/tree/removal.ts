@@ -1,6 +1,6 @@
 /** Removes slots at the end of a path. Empty pages are freed, and small ones are merged with a neighbour. */
-import { limitOf } from './insertion.ts';
-import { Node, NODE_HEAD_BYTES, writeNodeHead } from './node.ts';
+import { maxNodeBytes } from './insertion.ts';
+import { Node, NODE_HEADER_BYTES, writeNodeHeader } from './node.ts';
 
 /**
  * Removes `slotCount` slots from the node at `depth`, starting at its position. The caller must have freed or detached
@@ -20,7 +20,7 @@ export function removeSlots(path: readonly Node[], depth: number, slotCount: num
       parent.removeSlots(parent.index, parent.index + 1);
       continue;
     }
-    hasShrunk &&= merges && 4 * node.sizeBytes < limitOf(node) && mergeWithNeighbour(node, parent, count);
+    hasShrunk &&= merges && 4 * node.sizeBytes < maxNodeBytes(node) && mergeWithNeighbour(node, parent, count);
     if (!hasShrunk) parent.setCount(parent.index, count);
   }
   const root = path[0] as Node;
@@ -34,7 +34,7 @@ function mergeWithNeighbour(node: Node, parent: Node, count: number): boolean {
   const isLeft = parent.index < parent.slotCount - 1;
   const leftIndex = isLeft ? parent.index : parent.index - 1;
   const neighbour = new Node(node.root).openChild(parent, isLeft ? leftIndex + 1 : leftIndex);
-  if (node.sizeBytes + neighbour.sizeBytes - NODE_HEAD_BYTES > limitOf(node)) return false;
+  if (node.sizeBytes + neighbour.sizeBytes - NODE_HEADER_BYTES > maxNodeBytes(node)) return false;
   node.reload();
   const [left, right] = isLeft ? [node, neighbour] : [neighbour, node];
   if (node.level > 0) {
@@ -59,12 +59,12 @@ function appendSlots(left: Node, right: Node, from: number): void {
 /** Replaces a root that has a single child with that child, and a root without children with an empty leaf. */
 function shortenTree(root: Node): void {
   if (root.slotCount === 0) {
-    const at = root.splice(root.start, root.sizeBytes, NODE_HEAD_BYTES);
-    return writeNodeHead(root.journal.words, at, 0, 0);
+    const at = root.splice(root.start, root.sizeBytes, NODE_HEADER_BYTES);
+    return writeNodeHeader(root.journal.words, at, 0, 0);
   }
   for (root.reload(); root.level > 0 && root.slotCount === 1; root.reload()) {
     const child = new Node(root.root).openChild(root, 0);
-    if (child.sizeBytes > limitOf(root)) return;
+    if (child.sizeBytes > maxNodeBytes(root)) return;
     root.splice(root.start, root.sizeBytes, 0);
     root.insertSpan(root.start, child.span(child.start, child.end));
     child.free();

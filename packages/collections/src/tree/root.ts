@@ -1,9 +1,9 @@
 /** The place of one tree in its collection's head. */
-import { BrokenCollection } from '../pages/broken-collection.ts';
-import { type Head, TREE_HEAD_BYTES } from '../pages/head.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
+import { type CollectionHead, TREE_HEADER_BYTES } from '../pages/head.ts';
 
 export class Root {
-  readonly head: Head;
+  readonly head: CollectionHead;
   /** The number of entries in the tree. */
   count: number;
   /** The size of the root node. */
@@ -14,21 +14,21 @@ export class Root {
   readonly #previous: Root | undefined;
   #savedBytes: number;
 
-  constructor(head: Head, previous: Root | undefined) {
+  constructor(head: CollectionHead, previous: Root | undefined) {
     this.head = head;
     this.#previous = previous;
     const { words, start, end } = head.content();
     const at = start + this.nodeAt;
-    if (at > end) throw new BrokenCollection('the head is truncated');
-    this.count = words.getUint32(at - TREE_HEAD_BYTES, true);
+    if (at > end) throw new DamagedCollectionError('the head is truncated');
+    this.count = words.getUint32(at - TREE_HEADER_BYTES, true);
     this.sizeBytes = this.#savedBytes = words.getUint16(at - 2, true);
-    if (at + this.sizeBytes > end) throw new BrokenCollection('the head is truncated');
+    if (at + this.sizeBytes > end) throw new DamagedCollectionError('the head is truncated');
   }
 
   /** The offset of the root node in the head. */
   get nodeAt(): number {
     const previous = this.#previous;
-    return TREE_HEAD_BYTES + (previous === undefined ? this.head.treesAt : previous.nodeAt + previous.sizeBytes);
+    return TREE_HEADER_BYTES + (previous === undefined ? this.head.treesAt : previous.nodeAt + previous.sizeBytes);
   }
 
   /**
@@ -44,7 +44,7 @@ export class Root {
     }
     this.count += addedCount;
     this.#savedBytes = this.sizeBytes;
-    const at = head.splice(this.nodeAt - TREE_HEAD_BYTES, TREE_HEAD_BYTES, TREE_HEAD_BYTES);
+    const at = head.splice(this.nodeAt - TREE_HEADER_BYTES, TREE_HEADER_BYTES, TREE_HEADER_BYTES);
     const { words } = head.journal;
     words.setUint32(at, this.count, true);
     words.setUint16(at + 4, this.sizeBytes, true);

@@ -2,12 +2,12 @@
  * Searches within one node, by key or by rank. Each search leaves its result in `node.index`.
  *
  * A separator is greater than all keys to its left, and not greater than any key to its right. The exception is a
- * separator of `STUB_KEY_BYTES`, which may have been cut off: keys that begin with it may lie on both sides.
+ * separator of `MAX_KEY_PREFIX_BYTES`, which may have been cut off: keys that begin with it may lie on both sides.
  */
 import { compareBytes, equalBytes } from '@torc/base/bytes';
-import { BrokenCollection } from '../pages/broken-collection.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { Span } from '../pages/span.ts';
-import { compareWithEntry, STUB_KEY_BYTES } from './entry.ts';
+import { compareWithEntry, MAX_KEY_PREFIX_BYTES } from './entry.ts';
 import { INNER_SLOT_BYTES, LEAF_SLOT_BYTES, Node } from './node.ts';
 
 /** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is `prefixOf(key)`. */
@@ -76,7 +76,7 @@ function isBeforeChild(key: Span, node: Node, index: number): boolean {
   const at = node.bodyAt(index);
   const length = node.bodyBytes(index);
   const order = compareBytes(key.bytes, key.start, Math.min(key.end, key.start + length), node.bytes, at, at + length);
-  if (order !== 0 || length < STUB_KEY_BYTES) return order < 0;
+  if (order !== 0 || length < MAX_KEY_PREFIX_BYTES) return order < 0;
   const first = new Node(node.root).openChild(node, index);
   while (first.level > 0) first.openChild(first, 0);
   return compareWithEntry(key, first, 0) < 0;
@@ -102,5 +102,5 @@ export function searchRank(node: Node, rank: number): number {
       if (rank >= first) return rank - first;
     }
   }
-  throw new BrokenCollection('a node has fewer entries than its parent says');
+  throw new DamagedCollectionError('a node has fewer entries than its parent says');
 }

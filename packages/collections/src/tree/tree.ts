@@ -15,7 +15,7 @@ import type { Root } from './root.ts';
 export class Tree {
   readonly root: Root;
   /** The cursor that this class's methods share. */
-  #own: Cursor | undefined;
+  #sharedCursor: Cursor | undefined;
 
   constructor(root: Root) {
     this.root = root;
@@ -79,6 +79,6 @@ export class Tree {
   }
 
   #cursor(): Cursor {
-    return (this.#own ??= new Cursor(this.root));
+    return (this.#sharedCursor ??= new Cursor(this.root));
   }
 }

@@ -9,7 +9,7 @@
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { KeyBuffer } from '../key-buffer.ts';
-import { EMPTY, type Span } from '../pages/span.ts';
+import { EMPTY_SPAN, type Span } from '../pages/span.ts';
 import type { Tree } from '../tree/tree.ts';
 
 const BY_TIME = 0;
@@ -37,7 +37,7 @@ export class FieldExpiries {
 
   /** The number of fields whose expiry is at most `nowMs`. */
   countUntil(nowMs: number): number {
-    return this.#tree.count === 0 ? 0 : this.#tree.rankOf(timeKey(Math.floor(nowMs) + 1, EMPTY));
+    return this.#tree.count === 0 ? 0 : this.#tree.rankOf(timeKey(Math.floor(nowMs) + 1, EMPTY_SPAN));
   }
 
   earliestMs(): number {
@@ -75,7 +75,7 @@ export class FieldExpiries {
       return;
     }
     const key = timeKey(expiresAtMs, field);
-    tree.put(key, EMPTY);
+    tree.put(key, EMPTY_SPAN);
     tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
   }
 

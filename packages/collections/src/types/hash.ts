@@ -11,13 +11,13 @@
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { FieldMap } from '../field-map.ts';
-import { BrokenCollection } from '../pages/broken-collection.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { Span } from '../pages/span.ts';
-import { type Shape, shapeOf } from '../shape.ts';
+import { type CollectionShape, shapeOf } from '../shape.ts';
 import { FieldExpiries } from './field-expiries.ts';
-import { LIFETIME_BYTES, setLastFieldExpiry } from './hash-lifetime.ts';
+import { EXPIRY_FIELDS_BYTES, setLastFieldExpiry } from './hash-lifetime.ts';
 
-export const HASH_SHAPE: Shape = shapeOf(HASH, 2, LIFETIME_BYTES);
+export const HASH_SHAPE: CollectionShape = shapeOf(HASH, 2, EXPIRY_FIELDS_BYTES);
 
 const FIELDS = 0;
 const EXPIRIES = 1;
@@ -129,7 +129,7 @@ export class Hash {
   }
 
   #remove(field: Span): void {
-    if (!this.map.delete(field)) throw new BrokenCollection('an expiry belongs to no field');
+    if (!this.map.delete(field)) throw new DamagedCollectionError('an expiry belongs to no field');
     this.#expiries.set(field, 0);
   }
 }

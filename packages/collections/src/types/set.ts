@@ -6,10 +6,10 @@ import { asciiBytes } from '@torc/base/bytes';
 import { SET } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { FieldMap } from '../field-map.ts';
-import { EMPTY, Span } from '../pages/span.ts';
-import { type Shape, shapeOf } from '../shape.ts';
+import { EMPTY_SPAN, Span } from '../pages/span.ts';
+import { type CollectionShape, shapeOf } from '../shape.ts';
 
-export const SET_SHAPE: Shape = shapeOf(SET, 1, 1);
+export const SET_SHAPE: CollectionShape = shapeOf(SET, 1, 1);
 
 /** The value of the set's only field once its order is no longer numeric. */
 const NOT_NUMERIC = Span.of(Uint8Array.of(1));
@@ -43,7 +43,7 @@ export class MemberSet {
     if (map.find(member)) return false;
     const wasNumeric = isNumeric(collection);
     const staysNumeric = wasNumeric && isInteger(member);
-    map.insert(member, EMPTY, staysNumeric ? this.#rankOfInteger(member) : undefined);
+    map.insert(member, EMPTY_SPAN, staysNumeric ? this.#rankOfInteger(member) : undefined);
     if (wasNumeric && !staysNumeric) collection.setField(0, NOT_NUMERIC);
     return true;
   }

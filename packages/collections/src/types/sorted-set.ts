@@ -7,19 +7,20 @@
  * 2. Until the order tree first outgrows the head, the index is empty, and members are found by a scan. From then on
  *    the head's flag `HASHED` is set, and the index has every member with its score.
  * 3. Any other entry of the index is stale: its score and member are a key in a detached subtree, and
- *    `collectSortedSet` will remove it. So there are stale entries exactly if the index is larger than the order tree.
+ *    `freeDetachedMembers` will remove it. So there are stale entries exactly if the index is larger than the order
+ *    tree.
  */
 import { SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { FieldMap } from '../field-map.ts';
-import { BrokenCollection } from '../pages/broken-collection.ts';
-import { EMPTY, type Span } from '../pages/span.ts';
-import { type Shape, shapeOf } from '../shape.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
+import { EMPTY_SPAN, type Span } from '../pages/span.ts';
+import { type CollectionShape, shapeOf } from '../shape.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
-import { keyAfterScore, orderKey, readScore, SCORE_BYTES } from './score.ts';
+import { keyAfterScore, scoreMemberKey, readScore, SCORE_BYTES } from './score.ts';
 
-export const SORTED_SET_SHAPE: Shape = shapeOf(SORTED_SET, 2);
+export const SORTED_SET_SHAPE: CollectionShape = shapeOf(SORTED_SET, 2);
 
 const ORDER = 0;
 const INDEX = 1;
@@ -34,7 +35,7 @@ export class MemberCursor {
   readonly #cursor: Cursor;
   readonly #isReverse: boolean;
   #firstRank: number | undefined;
-  #key: Span = EMPTY;
+  #key: Span = EMPTY_SPAN;
 
   constructor(order: Tree, firstRank: number, isReverse: boolean) {
     this.#cursor = order.cursor();
@@ -100,9 +101,9 @@ export class SortedSet {
       this.#buildIndex();
       this.score(member);
     }
-    const key = orderKey(score, member);
-    if (cursor.find(key)) throw new BrokenCollection('a member is missing from the index');
-    cursor.insert(key, EMPTY);
+    const key = scoreMemberKey(score, member);
+    if (cursor.find(key)) throw new DamagedCollectionError('a member is missing from the index');
+    cursor.insert(key, EMPTY_SPAN);
     if (!head.isHashed) return;
     if (this.#isInIndex) this.#index.replace(key.slice(0, SCORE_BYTES));
     else this.#index.insert(member, key.slice(0, SCORE_BYTES));
@@ -132,13 +133,13 @@ export class SortedSet {
   countBelow(score: number, includesEqual: boolean): number {
     if (score === -Infinity && !includesEqual) return 0;
     if (score === Infinity && includesEqual) return this.count;
-    this.cursor.find(includesEqual ? keyAfterScore(score) : orderKey(score, EMPTY));
+    this.cursor.find(includesEqual ? keyAfterScore(score) : scoreMemberKey(score, EMPTY_SPAN));
     return this.cursor.rank();
   }
 
   /** Like `countBelow`, for the position of a member with this score, which need not exist. */
   countBefore(score: number, member: Span, includesEqual: boolean): number {
-    const isPresent = this.cursor.find(orderKey(score, member));
+    const isPresent = this.cursor.find(scoreMemberKey(score, member));
     return this.cursor.rank() + (isPresent && includesEqual ? 1 : 0);
   }
 
@@ -179,7 +180,7 @@ export class SortedSet {
     return index.scan(from, count, () => {
       const member = index.field();
       const score = readScore(index.value());
-      if (index.count === this.count || this.cursor.find(orderKey(score, member))) visit(member, score);
+      if (index.count === this.count || this.cursor.find(scoreMemberKey(score, member))) visit(member, score);
     });
   }
 
@@ -199,18 +200,18 @@ export class SortedSet {
     if (!this.#isInIndex) return undefined;
     const score = readScore(index.value());
     if (index.count === this.count || this.collection.head.store.sizes.trustsIndex === true) return score;
-    this.#isAtMember = this.cursor.find(orderKey(score, member));
+    this.#isAtMember = this.cursor.find(scoreMemberKey(score, member));
     return this.#isAtMember ? score : undefined;
   }
 
   #moveToFound(member: Span): void {
-    if (this.#isAtMember || this.cursor.find(orderKey(this.#found as number, member))) return;
-    throw new BrokenCollection('an indexed member is missing from the order tree');
+    if (this.#isAtMember || this.cursor.find(scoreMemberKey(this.#found as number, member))) return;
+    throw new DamagedCollectionError('an indexed member is missing from the order tree');
   }
 
   #unindex(key: Span): void {
     if (!this.collection.head.isHashed || this.#index.delete(key.slice(SCORE_BYTES))) return;
-    throw new BrokenCollection('a member is missing from the index');
+    throw new DamagedCollectionError('a member is missing from the index');
   }
 
   #buildIndex(): void {
@@ -224,7 +225,7 @@ export class SortedSet {
 }
 
 /** Like `Collection.freeDetached`, and also removes the stale index entries of the members that it frees. */
-export function collectSortedSet(collection: Collection): void {
+export function freeDetachedMembers(collection: Collection): void {
   const order = collection.tree(ORDER).cursor();
   const index = new FieldMap(collection.tree(INDEX));
   collection.freeDetached((_, key) => {

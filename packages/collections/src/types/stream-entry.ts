@@ -1,8 +1,8 @@
 /** The value of a stream entry: a varint count of its fields and values, then each of them with a varint length. */
 import { copyBytes } from '@torc/base/bytes';
-import { cutRange } from '@torc/base/slab';
+import { allocateSlabRange } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
-import { BrokenCollection } from '../pages/broken-collection.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { Span } from '../pages/span.ts';
 
 /** Byte strings in one buffer, such as the arguments of a command. */
@@ -25,7 +25,7 @@ export function entryBytes({ starts, ends, count }: Strings, first: number): num
 
 /** `sizeBytes` must be the result of `entryBytes`. */
 export function encodeEntry(strings: Strings, first: number, sizeBytes: number): Span {
-  const { bytes, words, start, end } = cutRange(sizeBytes);
+  const { bytes, words, start, end } = allocateSlabRange(sizeBytes);
   let at = writeVarint(bytes, start, strings.count - first);
   for (let index = first; index < strings.count; index += 1) {
     const from = strings.starts[index] as number;
@@ -68,6 +68,6 @@ export class EntryReader {
       if (value > end - this.end) break;
       if (byte < 0x80) return value;
     }
-    throw new BrokenCollection('a stream entry is truncated');
+    throw new DamagedCollectionError('a stream entry is truncated');
   }
 }

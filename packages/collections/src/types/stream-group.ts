@@ -7,13 +7,13 @@
  * 2. A consumer is listed twice: by its name, and by its number. The consumer of each pending entry exists.
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { cutRange } from '@torc/base/slab';
+import { allocateSlabRange } from '@torc/base/slab';
 import { KeyBuffer } from '../key-buffer.ts';
-import { BrokenCollection } from '../pages/broken-collection.ts';
-import { EMPTY, Span } from '../pages/span.ts';
+import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
+import { EMPTY_SPAN, Span } from '../pages/span.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
-import { GROUPS_TREE, idAt, type Stream } from './stream.ts';
+import { GROUPS_TREE, entryIdAt, type Stream } from './stream.ts';
 import { addLong, ID_BYTES, type Long, MAX_ID, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
 
 /** The groups themselves are listed by name under this number, which no group has. */
@@ -40,7 +40,7 @@ export interface Consumer {
 }
 
 /** An entry that was delivered to a consumer, and has not been acknowledged. */
-export interface Pending {
+export interface PendingStreamEntry {
   readonly id: StreamId;
   /** The number of the consumer. */
   readonly owner: number;
@@ -49,7 +49,7 @@ export interface Pending {
 }
 
 /** Consecutive ranks in the tree. They are outdated once an entry has been added or removed before them. */
-export interface Ranks {
+export interface RankRange {
   readonly first: number;
   readonly count: number;
 }
@@ -114,7 +114,7 @@ export class StreamGroup {
   }
 
   /** The ranks of the consumers, in the order of their names. */
-  consumers(): Ranks {
+  consumers(): RankRange {
     return this.#sections(NAMES, NAMES);
   }
 
@@ -129,9 +129,9 @@ export class StreamGroup {
   }
 
   /** Returns the name of a pending entry's consumer. It is valid until the next edit. */
-  ownerName({ owner }: Pending): Span {
+  ownerName({ owner }: PendingStreamEntry): Span {
     const name = this.#tree.get(this.#numberKey(CONSUMER_NUMBERS, owner));
-    if (name === undefined) throw new BrokenCollection('the consumer of a pending entry is missing');
+    if (name === undefined) throw new DamagedCollectionError('the consumer of a pending entry is missing');
     return name;
   }
 
@@ -156,7 +156,7 @@ export class StreamGroup {
     else {
       // Each deletion from the list by ID lowers later ranks by one, so the consumer's next entry is at `own.first`.
       for (let left = own.count; left > 0; left -= 1) {
-        this.#tree.delete(this.#pendingKey(undefined, idAt(this.cursorAt(own.first))));
+        this.#tree.delete(this.#pendingKey(undefined, entryIdAt(this.cursorAt(own.first))));
         yield;
       }
       this.#trim({ first: own.first - own.count, count: own.count });
@@ -166,7 +166,7 @@ export class StreamGroup {
   }
 
   /** The ranks of the pending entries of the group, or of one consumer, with IDs from `from` to `to` inclusive. */
-  pendingRanks(consumer?: Consumer, from: StreamId = ZERO_ID, to: StreamId = MAX_ID): Ranks {
+  pendingRanks(consumer?: Consumer, from: StreamId = ZERO_ID, to: StreamId = MAX_ID): RankRange {
     const first = this.#tree.rankOf(this.#pendingKey(consumer?.number, from));
     const cursor = this.#tree.cursor();
     const isPresent = cursor.find(this.#pendingKey(consumer?.number, to));
@@ -180,21 +180,21 @@ export class StreamGroup {
   }
 
   /** Returns the pending entry at a cursor, which may be in either of the two lists. */
-  pendingAt(cursor: Cursor): Pending {
-    const id = idAt(cursor);
+  pendingAt(cursor: Cursor): PendingStreamEntry {
+    const id = entryIdAt(cursor);
     const value = cursor.value();
     const pending = value.length > 0 ? decodePending(id, value) : this.pending(id);
-    if (pending === undefined) throw new BrokenCollection('a pending entry is listed only by its consumer');
+    if (pending === undefined) throw new DamagedCollectionError('a pending entry is listed only by its consumer');
     return pending;
   }
 
-  pending(id: StreamId): Pending | undefined {
+  pending(id: StreamId): PendingStreamEntry | undefined {
     const value = this.#tree.get(this.#pendingKey(undefined, id));
     return value && decodePending(id, value);
   }
 
   /** Returns the pending entry with the smallest ID that is at least `from`. */
-  pendingFrom(from: StreamId): Pending | undefined {
+  pendingFrom(from: StreamId): PendingStreamEntry | undefined {
     const cursor = this.#tree.cursor();
     const key = this.#pendingKey(undefined, from);
     const isInSection = cursor.seek(key) && cursor.key().slice(0, PREFIX_BYTES).equals(key.slice(0, PREFIX_BYTES));
@@ -202,7 +202,7 @@ export class StreamGroup {
   }
 
   /** Adds or replaces a pending entry. It may have belonged to another consumer. */
-  setPending({ id, owner, deliveredAtMs, deliveries }: Pending): void {
+  setPending({ id, owner, deliveredAtMs, deliveries }: PendingStreamEntry): void {
     const value = valueOf(owner, PENDING_BYTES);
     writeU64(value.bytes, value.start + NUMBER_BYTES, deliveredAtMs);
     writeU64(value.bytes, value.start + NUMBER_BYTES + 8, deliveries);
@@ -213,7 +213,7 @@ export class StreamGroup {
     else cursor.replace(value);
     if (former === owner) return;
     if (former !== undefined) this.#tree.delete(this.#pendingKey(former, id));
-    this.#tree.put(this.#pendingKey(owner, id), EMPTY);
+    this.#tree.put(this.#pendingKey(owner, id), EMPTY_SPAN);
   }
 
   /** Returns whether the entry was pending. */
@@ -226,18 +226,18 @@ export class StreamGroup {
     return true;
   }
 
-  #sections(firstSection: number, lastSection: number): Ranks {
+  #sections(firstSection: number, lastSection: number): RankRange {
     const first = this.#tree.rankOf(keyOf(this.#number, firstSection));
     return { first, count: this.#tree.rankOf(keyOf(this.#number, lastSection + 1)) - first };
   }
 
-  #trim({ first, count }: Ranks): void {
+  #trim({ first, count }: RankRange): void {
     this.stream.collection.trim(GROUPS_TREE, first, count);
   }
 
   /** Returns a key with a consumer's number, and with `spareBytes` at its end for the caller to fill. */
   #numberKey(section: number, consumer: number, spareBytes = 0): Span {
-    const key = keyOf(this.#number, section, EMPTY, NUMBER_BYTES + spareBytes);
+    const key = keyOf(this.#number, section, EMPTY_SPAN, NUMBER_BYTES + spareBytes);
     writeNumber(key.bytes, PREFIX_BYTES, consumer);
     return key;
   }
@@ -245,14 +245,14 @@ export class StreamGroup {
   #pendingKey(owner: number | undefined, id: StreamId): Span {
     const key =
       owner === undefined
-        ? keyOf(this.#number, PENDING, EMPTY, ID_BYTES)
+        ? keyOf(this.#number, PENDING, EMPTY_SPAN, ID_BYTES)
         : this.#numberKey(PENDING_BY_CONSUMER, owner, ID_BYTES);
     id.write(key.bytes, key.end - ID_BYTES);
     return key;
   }
 }
 
-function keyOf(group: number, section: number, name: Span = EMPTY, spareBytes = 0): Span {
+function keyOf(group: number, section: number, name: Span = EMPTY_SPAN, spareBytes = 0): Span {
   const key = KEYS.keyOf(PREFIX_BYTES + spareBytes, name);
   writeNumber(key.bytes, 0, group);
   key.bytes[NUMBER_BYTES] = section;
@@ -261,7 +261,7 @@ function keyOf(group: number, section: number, name: Span = EMPTY, spareBytes = 
 
 /** Returns a value that starts with `number`. The caller fills the rest. */
 function valueOf(number: number, sizeBytes: number): Span {
-  const { bytes, words, start, end } = cutRange(sizeBytes);
+  const { bytes, words, start, end } = allocateSlabRange(sizeBytes);
   writeNumber(bytes, start, number);
   return new Span(bytes, start, end, words);
 }
@@ -271,14 +271,14 @@ function decodeConsumer(name: Span, value: Span): Consumer {
   return { number: readNumber(bytes, start), name, seenAtMs: Number(readU64(bytes, start + NUMBER_BYTES)) };
 }
 
-function decodePending(id: StreamId, value: Span): Pending {
+function decodePending(id: StreamId, value: Span): PendingStreamEntry {
   const { bytes, start } = sized(value, PENDING_BYTES);
   const deliveredAtMs = Number(readU64(bytes, start + NUMBER_BYTES));
   return { id, owner: readNumber(bytes, start), deliveredAtMs, deliveries: readU64(bytes, start + NUMBER_BYTES + 8) };
 }
 
 function sized(value: Span, sizeBytes: number): Span {
-  if (value.length !== sizeBytes) throw new BrokenCollection('a consumer group has a value of the wrong size');
+  if (value.length !== sizeBytes) throw new DamagedCollectionError('a consumer group has a value of the wrong size');
   return value;
 }
 

@@ -7,9 +7,9 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { STREAM } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
-import { FIELDS_AT } from '../pages/head.ts';
+import { HEAD_FIELDS_OFFSET } from '../pages/head.ts';
 import { Span } from '../pages/span.ts';
-import { type Shape, shapeOf } from '../shape.ts';
+import { type CollectionShape, shapeOf } from '../shape.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
 import { addLong, ID_BYTES, type Long, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
@@ -24,7 +24,7 @@ const MAX_DELETED_AT = 24;
 const LAST_NUMBER_AT = 40;
 const FIELD_BYTES = 48;
 
-export const STREAM_SHAPE: Shape = shapeOf(STREAM, 2, FIELD_BYTES);
+export const STREAM_SHAPE: CollectionShape = shapeOf(STREAM, 2, FIELD_BYTES);
 
 /** All streams share this buffer, so its contents must not be kept across calls. */
 const SCRATCH = ByteRange.of(new Uint8Array(ID_BYTES + 8));
@@ -32,7 +32,7 @@ const SCRATCH_ID = new Span(SCRATCH.bytes, 0, ID_BYTES, SCRATCH.words);
 const SCRATCH_ID_AND_COUNT = new Span(SCRATCH.bytes, 0, ID_BYTES + 8, SCRATCH.words);
 
 /** The ID of the entry at a cursor. */
-export function idAt(cursor: Cursor): StreamId {
+export function entryIdAt(cursor: Cursor): StreamId {
   const { bytes, end } = cursor.key();
   return StreamId.read(bytes, end - ID_BYTES);
 }
@@ -72,7 +72,7 @@ export class Stream {
 
   /** The ID of the first entry, or 0-0 if there is none. */
   get firstId(): StreamId {
-    return this.length === 0 ? ZERO_ID : idAt(this.cursorAt(0));
+    return this.length === 0 ? ZERO_ID : entryIdAt(this.cursorAt(0));
   }
 
   cursorAt(rank: number): Cursor {
@@ -139,11 +139,11 @@ export class Stream {
 
   #id(offset: number): StreamId {
     const { bytes, start } = this.collection.head.content();
-    return StreamId.read(bytes, start + FIELDS_AT + offset);
+    return StreamId.read(bytes, start + HEAD_FIELDS_OFFSET + offset);
   }
 
   #long(offset: number): Long {
     const { bytes, start } = this.collection.head.content();
-    return readU64(bytes, start + FIELDS_AT + offset);
+    return readU64(bytes, start + HEAD_FIELDS_OFFSET + offset);
   }
 }

@@ -6,8 +6,8 @@ import { latin1Text } from '@torc/base/bytes';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { queuedCalls } from '../table/keys.ts';
-import { CommandNeeds } from './command-needs.ts';
-import type { Account, Denial, Needs } from './rights.ts';
+import { CommandPermissions } from './command-permissions.ts';
+import type { Account, Denial, RequiredPermissions } from './rights.ts';
 import { READ, WRITE } from './user.ts';
 
 /** ACL LOG truncates a key or channel to this length. */
@@ -28,13 +28,13 @@ export function accessRefusal(call: Call, command: Command): string | undefined 
 }
 
 /** Checks a call against an account's rules, and records a denial in the ACL log. */
-export function loggedDenial(
+export function checkAndLogDenial(
   { args, server, session }: Call,
   { rights }: Account,
   command: Command,
   db: number,
 ): Denial | undefined {
-  const needs = new CommandNeeds(command, args, db);
+  const needs = new CommandPermissions(command, args, db);
   const denial = rights.denial(needs);
   if (denial !== undefined) server.onDenied(session, denial.reason, deniedObject(denial, needs), needs.command);
   return denial;
@@ -45,18 +45,18 @@ function refusalOf(call: Call, command: Command, db: number): string | undefined
   if (session.account?.rights.hasAllButChannels === true && command.channels === undefined) return undefined;
   if (command.flags.includes('no_auth')) return undefined;
   if (session.account === undefined) return 'NOAUTH Authentication required.';
-  const denial = loggedDenial(call, session.account, command, db);
+  const denial = checkAndLogDenial(call, session.account, command, db);
   if (denial === undefined) return undefined;
   const lacksEveryKey = denial.reason === 'key' && denial.key === undefined;
   if (lacksEveryKey && command.patternRefusal !== undefined) return command.patternRefusal(args);
-  const needs = new CommandNeeds(command, args, db);
+  const needs = new CommandPermissions(command, args, db);
   const isNamed = denial.reason === 'channel' || (denial.reason === 'key' && denial.key !== undefined);
-  const what = isNamed ? `access one of the ${denial.reason}s used as arguments` : deniedDeed(denial, needs);
+  const what = isNamed ? `access one of the ${denial.reason}s used as arguments` : describeDenial(denial, needs);
   return `NOPERM this user has no permissions to ${what}`;
 }
 
 /** Describes the denied action, to complete the sentence "This user has no permissions to". Returns a byte string. */
-export function deniedDeed(denial: Denial, needs: Needs): string {
+export function describeDenial(denial: Denial, needs: RequiredPermissions): string {
   const object = deniedObject(denial, needs);
   if (denial.reason === 'command') return `run the '${object}' command`;
   if (denial.reason === 'database') return `access ${object === 'all' ? 'all databases' : `database ${object}`}`;
@@ -65,7 +65,7 @@ export function deniedDeed(denial: Denial, needs: Needs): string {
   return `${access} every key, as '${needs.command}' does`;
 }
 
-function deniedObject(denial: Denial, { command, bytes }: Needs): string {
+function deniedObject(denial: Denial, { command, bytes }: RequiredPermissions): string {
   if (denial.reason === 'command') return command;
   if (denial.reason === 'database') return String(denial.database);
   if (denial.reason === 'channel') return denial.channel.slice(0, LOGGED_KEY_BYTES);

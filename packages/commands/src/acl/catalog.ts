@@ -21,7 +21,7 @@ export interface Catalog {
 }
 
 /** Returns `config` for `config|get`. A name without a subcommand is returned unchanged. */
-export function containerOf(name: string): string {
+export function parentCommandOf(name: string): string {
   return name.split('|', 1)[0] as string;
 }
 

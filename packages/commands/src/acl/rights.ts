@@ -1,10 +1,10 @@
 /** A user's ACL rules, compiled for fast checks of a command, its keys, its channels and its database. */
 import { latin1Bytes } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
-import { type Catalog, type CatalogEntry, containerOf } from './catalog.ts';
+import { type Catalog, type CatalogEntry, parentCommandOf } from './catalog.ts';
 import { ALL_KEYS, READ, type Selector, type User } from './user.ts';
 
-export interface KeyNeed {
+export interface RequiredKeyAccess {
   readonly start: number;
   readonly end: number;
   /**
@@ -14,7 +14,7 @@ export interface KeyNeed {
   readonly access: number;
 }
 
-export interface ChannelNeed {
+export interface RequiredChannel {
   /** The channel or pattern, as a byte string. */
   readonly name: string;
   /** A pattern is allowed only by a rule with exactly the same pattern, or by `&*`. */
@@ -22,7 +22,7 @@ export interface ChannelNeed {
 }
 
 /** The permissions that one call of a command requires. */
-export interface Needs {
+export interface RequiredPermissions {
   readonly command: string;
   /** The first argument in lower case. Needed only for rules such as `+select|1`. */
   firstArgument(): string | undefined;
@@ -30,21 +30,21 @@ export interface Needs {
   readonly databases: readonly number[] | 'all';
   /** The buffer that contains the keys. Each entry of `keys` is a byte range within it. */
   readonly bytes: Uint8Array;
-  readonly keys: readonly KeyNeed[];
+  readonly keys: readonly RequiredKeyAccess[];
   /**
    * The access bits (`READ`, `WRITE`) that the command needs on every key, as FLUSHDB does; 0 if it needs no such
    * access.
    */
   readonly everyKey: number;
-  readonly channels: readonly ChannelNeed[];
+  readonly channels: readonly RequiredChannel[];
 }
 
 export type Denial =
   | { readonly reason: 'command' }
   | { readonly reason: 'database'; readonly database: number | 'all' }
   /** `key` is `undefined` if the command was denied because it needs access to all keys. */
-  | { readonly reason: 'key'; readonly key: KeyNeed | undefined }
-  /** `index` is the position of `channel` in `Needs.channels`. */
+  | { readonly reason: 'key'; readonly key: RequiredKeyAccess | undefined }
+  /** `index` is the position of `channel` in `RequiredPermissions.channels`. */
   | { readonly reason: 'channel'; readonly channel: string; readonly index: number };
 
 export interface Account {
@@ -59,7 +59,7 @@ export type KeyFilter = (bytes: Uint8Array, start: number, end: number) => boole
  * Ranks an ACL denial by how many checks had passed before it. A user can have several permission sets (selectors). If
  * all of them deny a call, the denial with the highest rank is reported.
  */
-function progressOf(denial: Denial): number {
+function rankOf(denial: Denial): number {
   if (denial.reason === 'key') return denial.key?.start ?? 0;
   if (denial.reason === 'channel') return denial.index;
   return denial.reason === 'database' ? -1 : -2;
@@ -83,12 +83,12 @@ export class Rights {
   }
 
   /** Returns `undefined` if the call is allowed. */
-  denial(needs: Needs): Denial | undefined {
+  denial(needs: RequiredPermissions): Denial | undefined {
     let furthest: Denial | undefined;
     for (const selector of this.#selectors) {
       const denial = selector.denial(needs);
       if (denial === undefined) return undefined;
-      if (furthest === undefined || progressOf(denial) > progressOf(furthest)) furthest = denial;
+      if (furthest === undefined || rankOf(denial) > rankOf(furthest)) furthest = denial;
     }
     return furthest;
   }
@@ -99,7 +99,7 @@ export class Rights {
   }
 
   /** Whether any selector allows the channel or pattern, whatever the command. */
-  hasChannel(channel: ChannelNeed): boolean {
+  hasChannel(channel: RequiredChannel): boolean {
     return this.#selectors.some((selector) => selector.hasChannel(channel));
   }
 
@@ -138,7 +138,7 @@ class SelectorRights {
     this.#channels = selector.channels.map((pattern) => new Glob(latin1Bytes(pattern)));
   }
 
-  denial(needs: Needs): Denial | undefined {
+  denial(needs: RequiredPermissions): Denial | undefined {
     const verdict = this.#verdictOn(needs.command);
     if (verdict !== true && !verdict.some((word) => word === needs.firstArgument())) return { reason: 'command' };
     if (this.#selector.databases !== undefined) {
@@ -148,13 +148,13 @@ class SelectorRights {
     for (const key of needs.keys) if (!this.hasKey(needs.bytes, key)) return { reason: 'key', key };
     if (needs.everyKey !== 0 && !this.hasEveryKey(needs.everyKey)) return { reason: 'key', key: undefined };
     for (let index = 0; index < needs.channels.length; index += 1) {
-      const channel = needs.channels[index] as ChannelNeed;
+      const channel = needs.channels[index] as RequiredChannel;
       if (!this.hasChannel(channel)) return { reason: 'channel', channel: channel.name, index };
     }
     return undefined;
   }
 
-  hasChannel({ name, isPattern }: ChannelNeed): boolean {
+  hasChannel({ name, isPattern }: RequiredChannel): boolean {
     const { channels } = this.#selector;
     if (channels.includes('*')) return true;
     if (isPattern) return channels.includes(name);
@@ -178,7 +178,7 @@ class SelectorRights {
    * Whether this selector's key patterns allow the needed access to the key. As in Redis, one pattern must grant all of
    * that access: read and write permissions from different patterns are not combined.
    */
-  hasKey(bytes: Uint8Array, { start, end, access: needed }: KeyNeed): boolean {
+  hasKey(bytes: Uint8Array, { start, end, access: needed }: RequiredKeyAccess): boolean {
     for (const { glob, access } of this.#patterns) {
       if ((access & needed) === needed && glob.matches(bytes, start, end)) return true;
     }
@@ -201,7 +201,7 @@ class SelectorRights {
  * several rules apply to the command, the last one wins.
  */
 function verdictOf(rules: readonly string[], { name, categories, isContainer }: CatalogEntry): Verdict {
-  const covering = new Set([name, containerOf(name), '@all', ...categories.map((category) => `@${category}`)]);
+  const covering = new Set([name, parentCommandOf(name), '@all', ...categories.map((category) => `@${category}`)]);
   let verdict: Verdict = [];
   for (const rule of rules) {
     if (covering.has(rule.slice(1))) verdict = rule.startsWith('+') ? true : [];

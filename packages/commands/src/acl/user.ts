@@ -54,7 +54,7 @@ export const NEW_USER: User = {
 export const ALL_KEYS: KeyPattern = { pattern: '*', access: READ | WRITE };
 
 /** The initial state of the user `default`. */
-export const OPEN_USER: User = {
+export const INITIAL_DEFAULT_USER: User = {
   ...NEW_USER,
   isOn: true,
   isNopass: true,

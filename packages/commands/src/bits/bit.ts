@@ -3,8 +3,8 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import { lookUpString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
-import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
-import { askedRange, bitAt, bitOffset, bitRange, countBits, findBit } from './bits.ts';
+import { paddedCopy, readLength, rewriteValue } from '../values/rewrite.ts';
+import { parseRequestedRange, bitAt, bitOffset, bitRange, countBits, findBit } from './bit-strings.ts';
 
 const getbit: Row = {
   name: 'getbit',
@@ -43,7 +43,7 @@ const setbit: Row = {
     if (at < before && old === on) return reply.integer(old);
     const value = paddedCopy(call, Math.max(before, at + 1));
     if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
-    rewrite(call, value);
+    rewriteValue(call, value);
     notify(call, 'setbit', 1);
     reply.integer(old);
   },
@@ -64,7 +64,7 @@ const bitcount: Row = {
     // If the key does not exist, reply 0 without validating the remaining arguments, as Redis does.
     if (!lookUpString(call, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
-    const asked = args.count === 2 ? ALL : askedRange(call, 2, false);
+    const asked = args.count === 2 ? ALL : parseRequestedRange(call, 2, false);
     if (typeof asked === 'string') return reply.error(asked);
     const { start, end } = asked;
     if (start < 0 && end < 0 && start > end) return reply.integer(0);
@@ -87,7 +87,7 @@ const bitpos: Row = {
     if (bit === undefined) return reply.error(NOT_AN_INTEGER);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
     if (!lookUpString(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
-    const asked = args.count === 3 ? ALL : askedRange(call, 3, true);
+    const asked = args.count === 3 ? ALL : parseRequestedRange(call, 3, true);
     if (typeof asked === 'string') return reply.error(asked);
     const bytes = view.valueEnd - view.valueStart;
     const range = bitRange(bytes, asked);

@@ -4,10 +4,10 @@ import { type CommandArgs, isWord } from '../args.ts';
 import type { Call } from '../call.ts';
 import { copyValue, countLookup, readString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
-import { applySteps, bytesWritten, parseSteps } from './bit-field.ts';
+import { paddedCopy, readLength, rewriteValue } from '../values/rewrite.ts';
+import { applyOperations, requiredLength, parseOperations } from './bitfield-operations.ts';
 
 const bitfield: Row = {
   name: 'bitfield',
@@ -24,25 +24,25 @@ const bitfield: Row = {
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
   keyAccess: bitfieldAccess,
-  ...sliced((call) => runFields(call, false)),
+  ...runsInSlices((call) => runFields(call, false)),
 };
 
 function* runFields(call: Call, isReadOnly: boolean): Steps {
   const { reply } = call;
-  const steps = yield* parseSteps(call, isReadOnly);
+  const steps = yield* parseOperations(call, isReadOnly);
   if (typeof steps === 'string') return reply.error(steps);
-  const length = bytesWritten(steps);
+  const length = requiredLength(steps);
   if (length === 0) {
     const stored = copyValue(call, 1);
-    yield* applySteps(reply, stored ?? new Uint8Array(0), steps);
+    yield* applyOperations(reply, stored ?? new Uint8Array(0), steps);
     // The lookup is counted last, because the command may be started again at a yield.
     return countLookup(call, 1, stored !== undefined);
   }
   const before = readLength(call);
   const value = paddedCopy(call, Math.max(before, length));
-  if (!(yield* applySteps(reply, value, steps)) && length <= before) return;
+  if (!(yield* applyOperations(reply, value, steps)) && length <= before) return;
   readString(call, 1);
-  rewrite(call, value);
+  rewriteValue(call, value);
   notify(call, 'setbit', 1);
 }
 
@@ -53,7 +53,7 @@ const bitfieldRo: Row = {
   since: '6.0.0',
   summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  ...sliced((call) => runFields(call, true)),
+  ...runsInSlices((call) => runFields(call, true)),
 };
 
 /**

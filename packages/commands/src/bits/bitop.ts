@@ -3,8 +3,8 @@ import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { lookUpString, removeKey, writeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
@@ -27,7 +27,7 @@ export const bitop: Row = {
   summary: 'Combines values bit by bit into another key and returns its length.',
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, next, reply } = call;
     const operation = OPERATIONS.find((word) => call.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
@@ -52,7 +52,7 @@ function* combineSources(call: Call, operation: Operation): Steps<Uint8Array> {
   let result = copySource(call, 3);
   let { length } = result;
   if (operation === 'not') yield* combine(operation, result, result);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = 4; arg < call.args.count; arg += 1) {
     const source = copySource(call, arg);
     const [shorter, longer] = source.length < result.length ? [source, result] : [result, source];
@@ -60,7 +60,7 @@ function* combineSources(call: Call, operation: Operation): Steps<Uint8Array> {
     // Beyond the shorter value, AND yields zeros, and the other operations yield the longer value.
     result = operation === 'and' ? shorter : longer;
     yield* combine(operation, result, operation === 'and' ? longer : shorter);
-    if (pace.endsStep(source.length)) yield;
+    if (pace.shouldYield(source.length)) yield;
   }
   if (result.length === length) return result;
   const padded = new Uint8Array(length);

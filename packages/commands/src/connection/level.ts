@@ -2,7 +2,7 @@
 import { type Level, levelText } from '@torc/node/admin/ring-api';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { RING_ONLY } from '../errors.ts';
+import { RING_ONLY_ERROR } from '../errors.ts';
 import { levelOf } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 
@@ -20,7 +20,7 @@ const torcLevel: Row = {
     // detect a standalone node. Without the error, that client would connect to the address in CLUSTER SLOTS instead of
     // its configured address. If the client connects through a tunnel, the CLUSTER SLOTS address may reach a different
     // server.
-    if (call.ringHost === undefined && call.args.count === 1) return call.reply.error(RING_ONLY);
+    if (call.ringHost === undefined && call.args.count === 1) return call.reply.error(RING_ONLY_ERROR);
     const { reply } = call;
     const problem = setLevels(call);
     if (problem !== undefined) return reply.error(problem);
@@ -56,7 +56,7 @@ const readonly: Row = {
   since: '3.0.0',
   summary: 'Lets followers serve reads on a ring; their replies may be stale.',
   run(call): void {
-    call.session.readsCopies = true;
+    call.session.readsFromReplica = true;
     call.reply.ok();
   },
 };
@@ -66,7 +66,7 @@ const readwrite: Row = {
   name: 'readwrite',
   summary: 'Cancels READONLY.',
   run(call): void {
-    call.session.readsCopies = false;
+    call.session.readsFromReplica = false;
     call.reply.ok();
   },
 };

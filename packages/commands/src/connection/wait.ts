@@ -33,14 +33,19 @@ export const wait: Row = {
     const { ringHost } = call;
     const { recentWrites } = call.session;
     const request = parse(call);
-    const { arcs } = recentWrites;
-    if (ringHost === undefined || typeof request === 'string' || arcs.length === 0) return undefined;
-    const { copies } = ringHost.ring;
-    const replicas = copies.replicasOf(arcs);
-    const [known, wanted] = [recentWrites.copiesOf(replicas), request.followers + 1];
+    const { rangeIds } = recentWrites;
+    if (ringHost === undefined || typeof request === 'string' || rangeIds.length === 0) return undefined;
+    const { replicaCounter } = ringHost.ring;
+    const replicas = replicaCounter.minReplicaCountOf(rangeIds);
+    const [known, wanted] = [recentWrites.confirmedReplicaCount(replicas), request.followers + 1];
     if (known >= wanted || wanted > replicas) return undefined;
     const deadlineMs = ringHost.ring.monotonicMs() + request.timeoutMs;
-    const counted = copies.wait(arcs, { known, wanted, deadlineMs, isCancelled: () => call.session.closing });
+    const counted = replicaCounter.wait(rangeIds, {
+      known,
+      wanted,
+      deadlineMs,
+      isCancelled: () => call.session.closing,
+    });
     return counted.then((count) => recentWrites.confirm(count));
   },
   run(call): void {
@@ -49,7 +54,7 @@ export const wait: Row = {
     const request = parse(call);
     if (typeof request === 'string') return reply.error(request);
     if (ringHost === undefined) call.waitForAll();
-    const followers = ringHost === undefined ? 0 : Math.max(0, copiesOf(call, ringHost) - 1);
+    const followers = ringHost === undefined ? 0 : Math.max(0, replicaCountOf(call, ringHost) - 1);
     if (followers >= request.followers) recentWrites.seal();
     reply.integer(followers);
   },
@@ -69,9 +74,9 @@ function parse(call: Call): Request | string {
  * that are up, as Redis does. Returning 0 in that case would break cluster clients, which send WAIT to all masters and
  * report the lowest count.
  */
-function copiesOf({ db, session: { recentWrites } }: Call, { ring }: RingAccess): number {
-  const { arcs } = recentWrites;
-  if (arcs.length > 0) return recentWrites.copiesOf(ring.copies.replicasOf(arcs));
+function replicaCountOf({ db, session: { recentWrites } }: Call, { ring }: RingAccess): number {
+  const { rangeIds } = recentWrites;
+  if (rangeIds.length > 0) return recentWrites.confirmedReplicaCount(ring.replicaCounter.minReplicaCountOf(rangeIds));
   const counts = ring.slots(db).map(({ replicas }) => replicas.filter((actor) => !ring.isDown(actor)).length);
   return counts.length === 0 ? 0 : Math.min(...counts);
 }

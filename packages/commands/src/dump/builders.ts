@@ -4,7 +4,7 @@
  */
 import type { Collection } from '@torc/collections/collection';
 import { Span } from '@torc/collections/pages/span';
-import type { Shape } from '@torc/collections/shape';
+import type { CollectionShape } from '@torc/collections/shape';
 import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
 import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
 import { MemberSet, SET_SHAPE } from '@torc/collections/types/set';
@@ -17,22 +17,22 @@ import type { CollectionType, ContentEvent, EntryId } from '@torc/rdb/events';
 import { argsFrom } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
-import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
 import { CommandAborted } from '../errors.ts';
 import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
-import { storeLifetime } from '../hashes/hash-access.ts';
+import { updateRecordExpiry } from '../hashes/hash-access.ts';
 import type { Steps } from '../slicing/sliced.ts';
 
-export const BAD_FORMAT = 'ERR Bad data format';
+export const BAD_FORMAT_ERROR = 'ERR Bad data format';
 
-export interface Builder {
+export interface CollectionBuilder {
   add(event: ContentEvent): Steps;
   /** Returns whether the key was written. */
   finish(): boolean;
 }
 
-export function builderOf(call: Call, type: CollectionType, expiresAtMs: number): Builder {
-  const create = (shape: Shape): Collection => newCollection(call, 1, { ...shape, expiresAtMs });
+export function builderOf(call: Call, type: CollectionType, expiresAtMs: number): CollectionBuilder {
+  const create = (shape: CollectionShape): Collection => newCollection(call, 1, { ...shape, expiresAtMs });
   switch (type) {
     case 'list': {
       const list = create(LIST_SHAPE);
@@ -51,14 +51,14 @@ export function builderOf(call: Call, type: CollectionType, expiresAtMs: number)
   }
 }
 
-function elementBuilder(collection: Collection, add: (element: Uint8Array) => void): Builder {
+function elementBuilder(collection: Collection, add: (element: Uint8Array) => void): CollectionBuilder {
   return {
     add: (event) => each(event.kind === 'elements' ? event.elements : [], add),
     finish: () => requireValid(collection.tree(0).count > 0),
   };
 }
 
-function sortedSetBuilder(call: Call, set: SortedSet): Builder {
+function sortedSetBuilder(call: Call, set: SortedSet): CollectionBuilder {
   return {
     add: (event) =>
       each(event.kind === 'scores' ? event.members : [], ({ member, score }) => {
@@ -70,7 +70,7 @@ function sortedSetBuilder(call: Call, set: SortedSet): Builder {
   };
 }
 
-function hashBuilder(call: Call, hash: Hash): Builder {
+function hashBuilder(call: Call, hash: Hash): CollectionBuilder {
   let hasFields = false;
   return {
     add: (event) =>
@@ -85,13 +85,13 @@ function hashBuilder(call: Call, hash: Hash): Builder {
     finish() {
       requireValid(hasFields);
       if (hash.map.count === 0) return false;
-      storeLifetime(call, hash);
+      updateRecordExpiry(call, hash);
       return true;
     },
   };
 }
 
-class StreamBuilder implements Builder {
+class StreamBuilder implements CollectionBuilder {
   readonly #call: Call;
   readonly #stream: Stream;
   #group: StreamGroup | undefined;
@@ -143,7 +143,7 @@ class StreamBuilder implements Builder {
 function* each<Item>(items: readonly Item[], add: (item: Item) => void): Steps {
   for (const [index, item] of items.entries()) {
     add(item);
-    if (index % STEP_ENTRIES === STEP_ENTRIES - 1 || index === items.length - 1) yield;
+    if (index % ENTRIES_PER_YIELD === ENTRIES_PER_YIELD - 1 || index === items.length - 1) yield;
   }
 }
 
@@ -154,7 +154,7 @@ function checked(call: Call, bytes: Uint8Array): Span {
 }
 
 function requireValid(condition: boolean): true {
-  if (!condition) throw new CommandAborted(BAD_FORMAT);
+  if (!condition) throw new CommandAborted(BAD_FORMAT_ERROR);
   return true;
 }
 

@@ -1,20 +1,20 @@
 /** DUMP, which returns a value in Redis's serialization, and TORC.DUMP, which returns the same bytes in parts. */
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { Hash } from '@torc/collections/types/hash';
-import { sealPayload, TRAILER_BYTES } from '@torc/rdb/payload';
+import { appendDumpTrailer, TRAILER_BYTES } from '@torc/rdb/payload';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { argText, hasWord, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
-import { openedHash } from '../hashes/hash-access.ts';
+import { wrapHash } from '../hashes/hash-access.ts';
 import { countLookup } from '../key-access.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
-import { recordHere } from '../versions/records.ts';
-import { writeItems } from './sections.ts';
+import { localRecordOf } from '../version-vectors/records.ts';
+import { writeSectionItems } from './sections.ts';
 import { ENTRIES_PER_NODE } from './stream-sections.ts';
 import { collectionSections, type DumpOptions, stringSections } from './value-sections.ts';
 
@@ -37,8 +37,8 @@ const dump: Row = {
   complexity: 'O(N)',
   syntax: 'key',
   opensCollections: true,
-  needsFeature: COLLECTIONS,
-  ...sliced(function* (call) {
+  needsFeature: FEATURE_COLLECTIONS,
+  ...runsInSlices(function* (call) {
     const { reply, view } = call;
     const options = { nowMs: call.node.wallMs(), keepsFieldExpiries: true, entriesPerNode: ENTRIES_PER_NODE };
     const collection = openAnyCollection(call, 1);
@@ -46,11 +46,11 @@ const dump: Row = {
     countLookup(call, 1, live);
     if (!live) return reply.null();
     // The payload omits all expired fields, and counting them reports that.
-    if (collection !== undefined && view.type === HASH) openedHash(call, 1, collection, options.nowMs).count();
+    if (collection !== undefined && view.type === HASH) wrapHash(call, 1, collection, options.nowMs).count();
     const out = new RdbOutput();
     const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - TRAILER_BYTES);
     if (next !== undefined) return reply.error(`ERR the payload exceeds ${MAX_PAYLOAD_BYTES} bytes: use torc export`);
-    const payload = sealPayload(out);
+    const payload = appendDumpTrailer(out);
     reply.bulk(payload, 0, payload.length);
   }),
 };
@@ -62,7 +62,7 @@ const torcDump: Row = {
   summary:
     'Returns a part of the DUMP payload without its trailer, for `torc export`: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',
   syntax: 'key cursor [FIELDEXPIRIES] [SMALLNODES]',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, db, node, reply, view } = call;
     const cursor = CURSOR.exec(argText(args, 2));
     if (cursor === null) return reply.error('ERR invalid cursor');
@@ -71,7 +71,7 @@ const torcDump: Row = {
     if (args.count !== 3 + Number(keepsFieldExpiries) + Number(hasSmallNodes)) return reply.error(SYNTAX_ERROR);
     const options = { nowMs: node.wallMs(), keepsFieldExpiries, entriesPerNode: hasSmallNodes ? 1 : ENTRIES_PER_NODE };
 
-    const siblings = node.live(db, recordHere(call));
+    const siblings = node.live(db, localRecordOf(call));
     const collection = openAnyCollection(call, 1);
     if (!view.live) return reply.null();
     const expiresAtMs = keyExpiryOf(view);
@@ -91,7 +91,7 @@ const torcDump: Row = {
   }),
 };
 
-/** Serializes the value that was just read into `call.view`. For the last two parameters, see `writeItems`. */
+/** Serializes the value that was just read into `call.view`. For the last two parameters, see `writeSectionItems`. */
 function* serialize(
   { view }: Call,
   collection: Collection | undefined,
@@ -101,10 +101,15 @@ function* serialize(
   sizeBytes: number,
 ): Steps<number | undefined> {
   if (collection !== undefined) {
-    return yield* writeItems(collectionSections(collection, view.type, options), out, first, sizeBytes);
+    return yield* writeSectionItems(collectionSections(collection, view.type, options), out, first, sizeBytes);
   }
   // The string is not copied, and would be invalid after a yield.
-  const steps = writeItems(stringSections(view.bytes.subarray(view.valueStart, view.valueEnd)), out, first, sizeBytes);
+  const steps = writeSectionItems(
+    stringSections(view.bytes.subarray(view.valueStart, view.valueEnd)),
+    out,
+    first,
+    sizeBytes,
+  );
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;

@@ -1,8 +1,8 @@
 /** RESTORE: creates a key from a DUMP payload of Redis, Valkey or Torc. */
 import { CodecError } from '@torc/base/errors';
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { KeyEvent } from '@torc/rdb/events';
-import { openPayload } from '@torc/rdb/payload';
+import { parseDumpPayload } from '@torc/rdb/payload';
 import { ValueReader } from '@torc/rdb/read/value-reader';
 import { int64At, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -10,10 +10,10 @@ import { argSpan } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
-import { badExpiry, momentOf } from '../values/expiry.ts';
-import { BAD_FORMAT, type Builder, builderOf } from './builders.ts';
+import { invalidExpiryError, expiryTimeMsOf } from '../values/expiry.ts';
+import { BAD_FORMAT_ERROR, type CollectionBuilder, builderOf } from './builders.ts';
 
 export const restore: Row = {
   name: 'restore',
@@ -26,9 +26,9 @@ export const restore: Row = {
   complexity: 'O(N log N)',
   syntax: 'key ttl:integer serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds:integer] [FREQ frequency:integer]',
   opensCollections: true,
-  needsFeature: COLLECTIONS,
+  needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply } = call;
     const options = parse(call);
     if (typeof options === 'string') return reply.error(options);
@@ -38,10 +38,10 @@ export const restore: Row = {
     const ttl = int64At(args, 2);
     if (ttl === undefined) return reply.error(NOT_AN_INTEGER);
     if (ttl < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
-    const payload = openPayload(argSpan(call, 3).view());
+    const payload = parseDumpPayload(argSpan(call, 3).view());
     if (payload === undefined) return reply.error('ERR DUMP payload version or checksum are wrong');
-    const expiresAtMs = ttl === 0 ? 0 : momentOf(options.isAbsolute ? 'pxat' : 'px', ttl, nowMs);
-    if (expiresAtMs === undefined) return reply.error(badExpiry('restore'));
+    const expiresAtMs = ttl === 0 ? 0 : expiryTimeMsOf(options.isAbsolute ? 'pxat' : 'px', ttl, nowMs);
+    if (expiresAtMs === undefined) return reply.error(invalidExpiryError('restore'));
 
     const reader = new ValueReader(payload.version, { db: call.db, name: argSpan(call, 1).view(), expiresAtMs });
     reader.push(payload.value);
@@ -76,7 +76,7 @@ function parse(call: Call): { readonly replaces: boolean; readonly isAbsolute: b
 
 /** Returns false, and writes nothing, for a hash whose fields have all expired. */
 function* store(call: Call, reader: ValueReader, expiresAtMs: number, existed: boolean): Steps<boolean> {
-  let builder: Builder | undefined;
+  let builder: CollectionBuilder | undefined;
   for (let event = nextEvent(reader); event !== undefined; event = nextEvent(reader)) {
     if (event.kind === 'skipped' || event.kind === 'omitted') {
       throw new CommandAborted(`ERR the payload has ${event.detail}, which Torc cannot store`);
@@ -85,7 +85,7 @@ function* store(call: Call, reader: ValueReader, expiresAtMs: number, existed: b
       call.next.value(event.value, 0, event.value.length, expiresAtMs);
       writeKey(call, 1);
     } else if (event.kind === 'begin') builder = builderOf(call, event.type, expiresAtMs);
-    else if (event.kind !== 'end') yield* (builder as Builder).add(event);
+    else if (event.kind !== 'end') yield* (builder as CollectionBuilder).add(event);
   }
   if (builder?.finish() === false) return false;
   // As in Redis, the key counts as new even if it replaces a value. `writeKey` has reported a string that did not.
@@ -99,6 +99,6 @@ function nextEvent(reader: ValueReader): KeyEvent | undefined {
     if (event === undefined) reader.finish();
     return event;
   } catch (error) {
-    throw error instanceof CodecError ? new CommandAborted(BAD_FORMAT) : error;
+    throw error instanceof CodecError ? new CommandAborted(BAD_FORMAT_ERROR) : error;
   }
 }

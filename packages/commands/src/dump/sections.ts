@@ -4,23 +4,28 @@
  */
 import type { Cursor } from '@torc/collections/tree/cursor';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
-import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
 import type { Steps } from '../slicing/sliced.ts';
 
-export interface Section {
+export interface DumpSection {
   readonly count: number;
   /** Returns a function that writes the item `first`, and the following item at each further call. */
   from(first: number): (out: RdbOutput) => void;
 }
 
-export type Sections = Generator<Section, void, void>;
+export type DumpSections = Generator<DumpSection, void, void>;
 
-export function single(write: (out: RdbOutput) => void): Section {
+export function singleItemSection(write: (out: RdbOutput) => void): DumpSection {
   return { count: 1, from: () => write };
 }
 
 /** A section with an item for each of `count` consecutive ranks. `write` is called with the cursor at the item. */
-export function ranked(cursor: Cursor, firstRank: number, count: number, write: (out: RdbOutput) => void): Section {
+export function rankRangeSection(
+  cursor: Cursor,
+  firstRank: number,
+  count: number,
+  write: (out: RdbOutput) => void,
+): DumpSection {
   return {
     count,
     from(first) {
@@ -35,7 +40,7 @@ export function ranked(cursor: Cursor, firstRank: number, count: number, write: 
   };
 }
 
-/** The work after which the serializer yields, if it has not yet written `STEP_ENTRIES` items. */
+/** The work after which the serializer yields, if it has not yet written `ENTRIES_PER_YIELD` items. */
 const STEP_BYTES: number = 64 * 1024;
 
 /**
@@ -45,8 +50,8 @@ const STEP_BYTES: number = 64 * 1024;
  * If `first` is 0, the item that exceeds the size is taken back. An export reads the first parts of many keys at once,
  * so their size must not depend on that of an element. Item 0 is a header, which always fits.
  */
-export function* writeItems(
-  sections: Iterable<Section>,
+export function* writeSectionItems(
+  sections: Iterable<DumpSection>,
   out: RdbOutput,
   first: number,
   sizeBytes: number,
@@ -64,10 +69,10 @@ export function* writeItems(
         out.end = startBytes;
         return sectionStart + index;
       }
-      if (++steps % STEP_ENTRIES === 0 || out.end - startBytes > STEP_BYTES) yield;
+      if (++steps % ENTRIES_PER_YIELD === 0 || out.end - startBytes > STEP_BYTES) yield;
     }
     sectionStart += count;
-    if (++steps % STEP_ENTRIES === 0) yield;
+    if (++steps % ENTRIES_PER_YIELD === 0) yield;
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 /** Serializes a stream in the layout of Redis 7.0 (`packages/rdb/src/read/stream.ts`). */
 import type { Cursor } from '@torc/collections/tree/cursor';
-import { idAt, type Stream } from '@torc/collections/types/stream';
+import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { EntryReader } from '@torc/collections/types/stream-entry';
 import { StreamGroup } from '@torc/collections/types/stream-group';
 import type { StreamId } from '@torc/collections/types/stream-id';
@@ -9,7 +9,7 @@ import { TYPE, UNKNOWN_ENTRIES_READ } from '@torc/rdb/format';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { writeStreamNode } from '@torc/rdb/write/stream-node-writer';
 import { CommandAborted } from '../errors.ts';
-import { ranked, type Sections, single } from './sections.ts';
+import { rankRangeSection, type DumpSections, singleItemSection } from './sections.ts';
 
 /** The number of nodes precedes them, so every node has the same number of entries, whatever their size. */
 export const ENTRIES_PER_NODE = 16;
@@ -17,11 +17,11 @@ export const ENTRIES_PER_NODE = 16;
 /** A single entry is always smaller. */
 const MAX_NODE_BYTES: number = 18 * 1024 * 1024;
 
-export function* streamSections(stream: Stream, entriesPerNode: number): Sections {
+export function* streamSections(stream: Stream, entriesPerNode: number): DumpSections {
   const { length } = stream;
   const nodeCount = Math.ceil(length / entriesPerNode);
   const groupCount = StreamGroup.count(stream);
-  yield single((out) => {
+  yield singleItemSection((out) => {
     out.u8(TYPE.stream2);
     out.length(nodeCount);
   });
@@ -35,7 +35,7 @@ export function* streamSections(stream: Stream, entriesPerNode: number): Section
       };
     },
   };
-  yield single((out) => {
+  yield singleItemSection((out) => {
     out.length(length);
     for (const id of [stream.lastId, stream.firstId, stream.maxDeletedId]) writeIdAsLengths(out, id);
     out.length(stream.entriesAdded);
@@ -59,7 +59,7 @@ function writeNode(out: RdbOutput, cursor: Cursor, count: number): void {
 }
 
 function entryAt(cursor: Cursor): StreamEntry {
-  const { ms, sequence } = idAt(cursor);
+  const { ms, sequence } = entryIdAt(cursor);
   const entry = cursor.value().copy();
   const reader = new EntryReader(entry);
   const strings = Array.from({ length: reader.count }, () => {
@@ -69,32 +69,32 @@ function entryAt(cursor: Cursor): StreamEntry {
   return { id: { ms: BigInt(ms), sequence: BigInt(sequence) }, strings };
 }
 
-function* groupSections(group: StreamGroup): Sections {
+function* groupSections(group: StreamGroup): DumpSections {
   const pending = group.pendingRanks();
   const consumers = group.consumers();
   const cursor = group.cursorAt(pending.first);
-  yield single((out) => {
+  yield singleItemSection((out) => {
     out.string(group.name.view());
     writeIdAsLengths(out, group.lastDeliveredId);
     out.length(group.entriesRead ?? UNKNOWN_ENTRIES_READ);
     out.length(pending.count);
   });
-  yield ranked(cursor, pending.first, pending.count, (out) => {
+  yield rankRangeSection(cursor, pending.first, pending.count, (out) => {
     const { id, deliveredAtMs, deliveries } = group.pendingAt(cursor);
     writeIdAsBytes(out, id);
     out.timeMs(deliveredAtMs);
     out.length(deliveries);
   });
-  yield single((out) => out.length(consumers.count));
+  yield singleItemSection((out) => out.length(consumers.count));
   for (let index = 0; index < consumers.count; index += 1) {
     const consumer = group.consumerAt(consumers.first + index);
     const owned = group.pendingRanks(consumer);
-    yield single((out) => {
+    yield singleItemSection((out) => {
       out.string(consumer.name.view());
       out.timeMs(consumer.seenAtMs);
       out.length(owned.count);
     });
-    yield ranked(cursor, owned.first, owned.count, (out) => writeIdAsBytes(out, idAt(cursor)));
+    yield rankRangeSection(cursor, owned.first, owned.count, (out) => writeIdAsBytes(out, entryIdAt(cursor)));
   }
 }
 

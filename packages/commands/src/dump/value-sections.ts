@@ -2,12 +2,12 @@
 import { HASH, LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
-import { ELEMENTS } from '@torc/collections/types/list';
+import { ELEMENTS_TREE } from '@torc/collections/types/list';
 import { MemberSet } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
 import { TYPE } from '@torc/rdb/format';
-import { ranked, type Section, type Sections, single } from './sections.ts';
+import { rankRangeSection, type DumpSection, type DumpSections, singleItemSection } from './sections.ts';
 import { streamSections } from './stream-sections.ts';
 
 export interface DumpOptions {
@@ -19,7 +19,7 @@ export interface DumpOptions {
 
 const STRING_ITEM_BYTES: number = 64 * 1024;
 
-export function* stringSections(value: Uint8Array): Sections {
+export function* stringSections(value: Uint8Array): DumpSections {
   yield header(TYPE.string, value.length);
   yield {
     count: Math.ceil(value.length / STRING_ITEM_BYTES),
@@ -30,7 +30,7 @@ export function* stringSections(value: Uint8Array): Sections {
   };
 }
 
-export function collectionSections(collection: Collection, type: number, options: DumpOptions): Sections {
+export function collectionSections(collection: Collection, type: number, options: DumpOptions): DumpSections {
   if (type === LIST) return listSections(collection);
   if (type === SET) return setSections(new MemberSet(collection));
   if (type === SORTED_SET) return sortedSetSections(new SortedSet(collection));
@@ -38,37 +38,37 @@ export function collectionSections(collection: Collection, type: number, options
   return streamSections(new Stream(collection), options.entriesPerNode);
 }
 
-function* listSections(list: Collection): Sections {
-  const elements = list.tree(ELEMENTS);
+function* listSections(list: Collection): DumpSections {
+  const elements = list.tree(ELEMENTS_TREE);
   const cursor = elements.cursor();
   yield header(TYPE.list, elements.count);
-  yield ranked(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
+  yield rankRangeSection(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
 }
 
-function* setSections({ map }: MemberSet): Sections {
+function* setSections({ map }: MemberSet): DumpSections {
   yield header(TYPE.set, map.count);
-  yield ranked(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
+  yield rankRangeSection(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
 }
 
-function* sortedSetSections(set: SortedSet): Sections {
+function* sortedSetSections(set: SortedSet): DumpSections {
   yield header(TYPE.zset, set.count);
-  yield ranked(set.cursor, 0, set.count, (out) => {
+  yield rankRangeSection(set.cursor, 0, set.count, (out) => {
     const { member, score } = set.current();
     out.string(member.view());
     out.f64(score);
   });
 }
 
-function* hashSections(hash: Hash, keepsExpiries: boolean): Sections {
+function* hashSections(hash: Hash, keepsExpiries: boolean): DumpSections {
   const { map } = hash;
   const hasExpiries = keepsExpiries && hash.expiringCount() > 0;
   const earliestMs = earliestFieldExpiry(hash.collection);
-  yield single((out) => {
+  yield singleItemSection((out) => {
     out.u8(hasExpiries ? TYPE.hashWithExpiries : TYPE.hash);
     if (hasExpiries) out.timeMs(earliestMs);
     out.length(hash.count());
   });
-  yield ranked(map.cursor, 0, map.count, (out) => {
+  yield rankRangeSection(map.cursor, 0, map.count, (out) => {
     const expiresAtMs = hash.expiryOf(map.field());
     if (expiresAtMs !== 0 && expiresAtMs <= hash.nowMs) return;
     if (hasExpiries) out.length(expiresAtMs === 0 ? 0 : expiresAtMs - earliestMs + 1);
@@ -77,8 +77,8 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): Sections {
   });
 }
 
-function header(type: number, count: number): Section {
-  return single((out) => {
+function header(type: number, count: number): DumpSection {
+  return singleItemSection((out) => {
     out.u8(type);
     out.length(count);
   });

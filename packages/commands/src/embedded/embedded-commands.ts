@@ -4,23 +4,23 @@
  */
 import { assert } from '@torc/base/assert';
 import { CodecError, Refusal } from '@torc/base/errors';
-import type { Level } from '@torc/base/level';
-import { DEFAULT_RING_API, RingApi } from '@torc/node/admin/ring-api';
+import type { Level } from '@torc/base/consistency-level';
+import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
-import { argsFrom, type Words } from '../args.ts';
-import { type BlockingCommand, isBlocking, timeoutOf } from '../blocking/interest.ts';
+import { argsFrom, type CommandWords } from '../args.ts';
+import { type BlockingCommand, isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
 import { Call } from '../call.ts';
-import type { Command, Prepared } from '../command.ts';
+import type { Command, Preparation } from '../command.ts';
 import { dispatch } from '../dispatch.ts';
 import { CommandAborted } from '../errors.ts';
 import { execute } from '../execute.ts';
-import { asRender, type Render, thrown } from '../render.ts';
+import { asRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { forward } from '../routing/forward.ts';
-import { isForwarded } from '../routing/shared-arc.ts';
+import { isForwarded } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
-import { BlockedCall } from '../waiting/blocked-call.ts';
+import { BlockedCall } from '../blocked-clients/blocked-call.ts';
 import type { DecodedReply } from './decoded-reply.ts';
 import type { EmbeddedHost } from './embedded-host.ts';
 import type { ReplyValues } from './reply-values.ts';
@@ -29,7 +29,7 @@ import type { ReplyValues } from './reply-values.ts';
  * The cluster request times out this much earlier than the caller's deadline, so that the caller gets the cluster's
  * more informative error instead of a plain timeout.
  */
-const EARLIER_MS = 20;
+const DEADLINE_MARGIN_MS = 20;
 
 const NO_MESSAGES: readonly Message[] = [];
 
@@ -37,11 +37,11 @@ const NO_MESSAGES: readonly Message[] = [];
 export interface EmbeddedCaller {
   readonly leftMs: number;
   /** Set to true just before the command starts, after which the caller must assume that it may have taken effect. */
-  mayHaveBegun: boolean;
+  mayHaveTakenEffect: boolean;
   /** Throws if the call has timed out or was aborted. */
   check(): void;
   /** Registers a listener for the moment at which the call times out or is aborted. */
-  whenCut(listener: () => void): void;
+  whenInterrupted(listener: () => void): void;
 }
 
 export class EmbeddedCommands {
@@ -55,7 +55,7 @@ export class EmbeddedCommands {
    * A `Call` object that the next command can reuse. A command that has to wait takes this object with it, so the next
    * command allocates a new one.
    */
-  #idle: Call | undefined;
+  #reusableCall: Call | undefined;
 
   constructor(server: EmbeddedHost, reply: ReplyValues | DecodedReply) {
     this.#server = server;
@@ -69,9 +69,9 @@ export class EmbeddedCommands {
    * The result is a promise only if the command has to wait. If the node is killed meanwhile, that promise never
    * settles.
    */
-  ask(words: Words, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
-    const args = argsFrom(words, this.#idle?.args);
-    const call = (this.#idle ??= new Call(this.#server, new Session(this.#reply), args));
+  ask(words: CommandWords, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
+    const args = argsFrom(words, this.#reusableCall?.args);
+    const call = (this.#reusableCall ??= new Call(this.#server, new Session(this.#reply), args));
     const { ringHost, session } = call;
     session.db = db;
     session.readLevel = level;
@@ -85,7 +85,7 @@ export class EmbeddedCommands {
       if (timeoutMs !== undefined) return this.#block(call, command, timeoutMs, caller);
     }
     const isRouted = command.publishes !== true && (command.onRing !== undefined || isForwarded(call, command));
-    if (ringHost !== undefined && isRouted) return this.#askRing(call, command, ringHost, caller);
+    if (ringHost !== undefined && isRouted) return this.#runOnRing(call, command, ringHost, caller);
     return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
   }
 
@@ -98,12 +98,12 @@ export class EmbeddedCommands {
     command: Command,
     caller: EmbeddedCaller,
     again: () => Reply | Promise<Reply>,
-    prepared?: Prepared,
+    prepared?: Preparation,
   ): Reply | Promise<Reply> {
     call.failure = undefined;
     const waiting = execute(call, command, prepared);
     if (waiting !== undefined) {
-      this.#idle = undefined;
+      this.#reusableCall = undefined;
       return waiting.then((outcome) => {
         caller.check();
         return this.#run(call, command, caller, again, outcome);
@@ -112,7 +112,7 @@ export class EmbeddedCommands {
     const reply = this.#reply.take();
     const messages = takeMessages(call);
     if (call.failure !== undefined && !(call.failure instanceof CommandAborted)) throw call.failure as Error;
-    caller.mayHaveBegun = true;
+    caller.mayHaveTakenEffect = true;
     if (call.waitBatch <= call.node.engine.durableBatch) return this.#release(reply, messages);
     return this.#server.batches.wait(call.waitBatch).then((isDurable) => {
       if (isDurable) return this.#release(reply, messages);
@@ -124,8 +124,8 @@ export class EmbeddedCommands {
 
   /** Runs a blocking command. It stops waiting when the caller's deadline passes, or when the caller aborts. */
   #block(call: Call, command: BlockingCommand, timeoutMs: number, caller: EmbeddedCaller): Promise<Reply> {
-    this.#idle = undefined;
-    caller.mayHaveBegun = true;
+    this.#reusableCall = undefined;
+    caller.mayHaveTakenEffect = true;
     return new Promise((resolve) => {
       const blocked = new BlockedCall(call, command, timeoutMs, {
         settle: ({ reply, waitBatch }) => {
@@ -134,7 +134,7 @@ export class EmbeddedCommands {
         },
       });
       blocked.start();
-      caller.whenCut(() => blocked.end());
+      caller.whenInterrupted(() => blocked.end());
     });
   }
 
@@ -143,26 +143,26 @@ export class EmbeddedCommands {
     throw new Refusal('disk-full', 'the disk is full: nothing was written');
   }
 
-  async #askRing(call: Call, command: Command, ringHost: RingAccess, caller: EmbeddedCaller): Promise<Reply> {
-    this.#idle = undefined;
+  async #runOnRing(call: Call, command: Command, ringHost: RingAccess, caller: EmbeddedCaller): Promise<Reply> {
+    this.#reusableCall = undefined;
     const { clock, node } = this.#server;
     assert(node.member !== undefined, 'a node of a ring is a member');
     const pause = ringHost.leaders.pauseOf(call.db);
     if (pause !== undefined) await pause;
-    const leftMs = caller.leftMs - Math.min(EARLIER_MS, caller.leftMs / 2);
-    const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API, deadlineMs: leftMs });
+    const leftMs = caller.leftMs - Math.min(DEADLINE_MARGIN_MS, caller.leftMs / 2);
+    const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API_OPTIONS, deadlineMs: leftMs });
     call.deadlineMs = clock.monotonicMs() + leftMs;
-    caller.mayHaveBegun = true;
+    caller.mayHaveTakenEffect = true;
     try {
       const render = await (command.onRing?.(call, ring, ringHost) ??
-        new Promise<Render>((resolve) => {
-          forward(call, ringHost, command, { settle: (reply) => resolve(asRender(reply)) });
+        new Promise<ReplyRenderer>((resolve) => {
+          forward(call, ringHost, command, { settle: (reply) => resolve(asRenderer(reply)) });
         }));
       render(this.#reply);
     } catch (error) {
       this.#reply.truncate(0);
       if (!(error instanceof CodecError)) throw error;
-      thrown(error)(this.#reply);
+      renderException(error)(this.#reply);
     }
     return this.#release(this.#reply.take(), takeMessages(call));
   }

@@ -2,20 +2,20 @@
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
+import { BatchWaiters } from '@torc/storage/commit-log/batch-waiters';
 import { catalogOf } from '../acl/catalog-of.ts';
 import type { CommandServer } from '../call.ts';
 import { DATA_COMMANDS } from '../data-commands.ts';
 import { ScanCursors } from '../keys/scan-cursors.ts';
 import { ForwardedRunner } from '../routing/forwarded-runner.ts';
 import type { ScriptWorkers } from '../scripting/lua/bridge.ts';
-import { Scripts } from '../scripting/scripts.ts';
+import { ScriptingState } from '../scripting/scripts.ts';
 import { CommandTable } from '../table/command-table.ts';
 
 export interface EmbeddedHost extends CommandServer {
   readonly table: CommandTable;
   /** The commands that are waiting for a write batch. The node's listener reports durable and rejected batches here. */
-  readonly batches: BatchWaits;
+  readonly batches: BatchWaiters;
 }
 
 /** On a ring member, this also starts to run the commands that other nodes forward. */
@@ -28,8 +28,8 @@ export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, 
     clock,
     ringHost: member && { ring: new RingApi(member, clock), leaders: member.router },
     table,
-    batches: new BatchWaits(),
-    scripts: new Scripts({ clock, holds: node.holds, catalog: () => catalogOf(table), workers }),
+    batches: new BatchWaiters(),
+    scripts: new ScriptingState({ clock, holds: node.holds, catalog: () => catalogOf(table), workers }),
     stats: { keyspaceHits: 0, keyspaceMisses: 0, mark: ignore, ran: ignore, rejected: ignore },
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
     refusedBatches: 0,

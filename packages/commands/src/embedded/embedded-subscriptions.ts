@@ -1,14 +1,14 @@
 /** Subscribes an application that embeds a node to its broker, without a connection. */
 import { latin1Text } from '@torc/base/bytes';
 import type { Broker } from '@torc/node/pubsub/broker';
-import { type Deliver, Subscriber } from '@torc/node/pubsub/subscriptions';
+import { type DeliverCallback, Subscriber } from '@torc/node/pubsub/subscriptions';
 
 /** Returns the function that ends the subscription, or the reason why it was refused. */
 export function subscribeEmbedded(
   broker: Broker,
   kind: 'channel' | 'pattern',
   topics: readonly Uint8Array[],
-  deliver: Deliver,
+  deliver: DeliverCallback,
 ): (() => void) | string {
   const { subscriptions } = broker;
   const names = topics.map((topic) => latin1Text(topic));

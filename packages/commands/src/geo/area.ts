@@ -1,11 +1,11 @@
 /** Distances on a spherical Earth, and the cells that cover a circle or a box. All lengths are in metres. */
 import { type Bounds, boundsOf, type Cell, cellAt, FINEST_LEVEL, type Position } from './geohash.ts';
 
-export type Outline = { readonly radiusM: number } | { readonly widthM: number; readonly heightM: number };
+export type SearchShape = { readonly radiusM: number } | { readonly widthM: number; readonly heightM: number };
 
-export interface Area {
+export interface SearchArea {
   readonly centre: Position;
-  readonly outline: Outline;
+  readonly outline: SearchShape;
 }
 
 /** The radius that Redis assumes. */
@@ -37,7 +37,7 @@ export function distanceM(from: Position, to: Position): number {
 }
 
 /** Returns a position's distance from the centre, or `undefined` if it lies outside the area. */
-export function distanceWithinM({ centre, outline }: Area, position: Position): number | undefined {
+export function distanceWithinM({ centre, outline }: SearchArea, position: Position): number | undefined {
   if ('radiusM' in outline) {
     const distance = distanceM(centre, position);
     return distance > outline.radiusM ? undefined : distance;
@@ -48,7 +48,7 @@ export function distanceWithinM({ centre, outline }: Area, position: Position): 
 }
 
 /** Returns up to nine different cells: the one with the centre, and the neighbours into which the area reaches. */
-export function coveringCells(area: Area): Cell[] {
+export function coveringCells(area: SearchArea): Cell[] {
   const bounds = boundsAround(area);
   let middle = cellAt(area.centre, levelFor(area));
   if (middle.level > 1 && !neighboursCover(middle, bounds)) middle = cellAt(area.centre, middle.level - 1);
@@ -68,7 +68,7 @@ export function coveringCells(area: Area): Cell[] {
 }
 
 /** Estimates the finest level at which nine cells cover the area. Cells are narrower near the poles. */
-function levelFor({ centre, outline }: Area): number {
+function levelFor({ centre, outline }: SearchArea): number {
   const reachM = 'radiusM' in outline ? outline.radiusM : Math.hypot(outline.widthM / 2, outline.heightM / 2);
   if (reachM === 0) return FINEST_LEVEL;
   const latitude = Math.abs(centre.latitude);
@@ -77,7 +77,7 @@ function levelFor({ centre, outline }: Area): number {
   return Math.max(1, level);
 }
 
-function boundsAround({ centre: { longitude, latitude }, outline }: Area): Bounds {
+function boundsAround({ centre: { longitude, latitude }, outline }: SearchArea): Bounds {
   const [eastM, northM] =
     'radiusM' in outline ? [outline.radiusM, outline.radiusM] : [outline.widthM / 2, outline.heightM / 2];
   const northward = northM / EARTH_RADIUS_M / RADIANS_PER_DEGREE;

@@ -4,7 +4,7 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { floatAt, NOT_A_FLOAT } from '../sorted-sets/scores.ts';
-import { isOnMap, type Position } from './geohash.ts';
+import { isValidPosition, type Position } from './geohash.ts';
 
 export const UNIT_SYNTAX = 'M | KM | FT | MI';
 
@@ -24,13 +24,13 @@ export function numberAt(call: Call, arg: number, error: string): number {
 /** Parses a longitude and the latitude that follows it. */
 export function positionAt(call: Call, arg: number): Position {
   const position = { longitude: numberAt(call, arg, NOT_A_FLOAT), latitude: numberAt(call, arg + 1, NOT_A_FLOAT) };
-  if (isOnMap(position)) return position;
+  if (isValidPosition(position)) return position;
   const pair = `${fixedText(position.longitude, 6)},${fixedText(position.latitude, 6)}`;
   throw new CommandAborted(`ERR invalid longitude,latitude pair ${pair}`);
 }
 
 /** Returns the length of a unit in metres. */
-export function unitAt(call: Call, arg: number): number {
+export function unitMetresAt(call: Call, arg: number): number {
   const unit = METRES_PER_UNIT.find(([name]) => call.isWord(arg, name));
   if (unit === undefined) throw new CommandAborted('ERR unsupported unit provided. please use M, KM, FT, MI');
   return unit[1];

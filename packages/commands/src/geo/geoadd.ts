@@ -1,15 +1,15 @@
 /** GEOADD, GEOPOS, GEOHASH and GEODIST. A geospatial index is a sorted set whose scores encode positions. */
 import type { SortedSet } from '@torc/collections/types/sorted-set';
-import { argBytes, SYNTAX_ERROR } from '../args.ts';
+import { argLength, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan } from '../collection-access.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices } from '../slicing/sliced.ts';
 import { lookUpSortedSet } from '../sorted-sets/access.ts';
-import { Addition, CH, NX, optionFlagAt, XX } from '../sorted-sets/zadd.ts';
+import { ZaddOperation, CH, NX, optionFlagAt, XX } from '../sorted-sets/zadd.ts';
 import type { Row } from '../table/row.ts';
 import { distanceM } from './area.ts';
-import { positionAt, replyDistance, replyPosition, UNIT_SYNTAX, unitAt } from './geo-values.ts';
+import { positionAt, replyDistance, replyPosition, UNIT_SYNTAX, unitMetresAt } from './geo-values.ts';
 import { geohashText, type Position, positionOf, scoreOf } from './geohash.ts';
 
 const READS_MEMBERS: Pick<Row, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
@@ -41,7 +41,7 @@ const geoadd: Row = {
     for (; (optionFlagAt(call, first) & (NX | XX | CH)) !== 0; first += 1) options |= optionFlagAt(call, first);
     const hasTriples = first < count && (count - first) % 3 === 0;
     if (!hasTriples || (options & (NX | XX)) === (NX | XX)) return call.reply.error(SYNTAX_ERROR);
-    new Addition(call, options, first, 3, (_, arg) => scoreOf(positionAt(call, arg))).run();
+    new ZaddOperation(call, options, first, 3, (_, arg) => scoreOf(positionAt(call, arg))).run();
   },
 };
 
@@ -50,16 +50,16 @@ const geopos: Row = {
   name: 'geopos',
   summary: 'Returns the longitudes and latitudes of members.',
   syntax: 'key [member ...]',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let arg = 2; arg < args.count; arg += 1) {
       const position = memberPosition(call, set, arg);
       if (position === undefined) reply.nullArray();
       else replyPosition(reply, position);
-      if (pace.endsStep(argBytes(args, arg))) yield;
+      if (pace.shouldYield(argLength(args, arg))) yield;
     }
   }),
 };
@@ -69,16 +69,16 @@ const geohash: Row = {
   name: 'geohash',
   summary: 'Returns the positions of members as geohash strings.',
   syntax: 'key [member ...]',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let arg = 2; arg < args.count; arg += 1) {
       const position = memberPosition(call, set, arg);
       if (position === undefined) reply.null();
       else reply.byteString(geohashText(position));
-      if (pace.endsStep(argBytes(args, arg))) yield;
+      if (pace.shouldYield(argLength(args, arg))) yield;
     }
   }),
 };
@@ -91,7 +91,7 @@ const geodist: Row = {
   run(call): void {
     const { args, reply } = call;
     if (args.count > 5) return reply.error(SYNTAX_ERROR);
-    const unitM = args.count === 5 ? unitAt(call, 4) : 1;
+    const unitM = args.count === 5 ? unitMetresAt(call, 4) : 1;
     const set = lookUpSortedSet(call, 1);
     const from = memberPosition(call, set, 2);
     const to = memberPosition(call, set, 3);

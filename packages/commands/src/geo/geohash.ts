@@ -30,7 +30,7 @@ const MAX_LATITUDE = 85.05112878;
 const TWO_32 = 4294967296;
 const BASE_32 = '0123456789bcdefghjkmnpqrstuvwxyz';
 
-export function isOnMap({ longitude, latitude }: Position): boolean {
+export function isValidPosition({ longitude, latitude }: Position): boolean {
   return Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
 }
 
@@ -50,7 +50,7 @@ export function boundsOf({ level, column, row }: Cell): Bounds {
 }
 
 /** Returns the lowest score in a cell, and the lowest one after it. */
-export function scoresOf(cell: Cell): readonly [number, number] {
+export function scoreRangeOf(cell: Cell): readonly [number, number] {
   const width = 4 ** (FINEST_LEVEL - cell.level);
   const number = numberOf(cell);
   return [number * width, (number + 1) * width];

@@ -5,15 +5,15 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type CommandArgs, isWord } from '../args.ts';
 import type { Call } from '../call.ts';
 import { replySpan } from '../collection-access.ts';
-import { Pace } from '../slicing/pace.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
-import { lookUpSortedSet, MEMBERS_PER_STEP, store } from '../sorted-sets/access.ts';
-import { requireHoldable, sorted } from '../sorted-sets/sorting.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { lookUpSortedSet, MEMBERS_PER_YIELD, storeSortedSet } from '../sorted-sets/access.ts';
+import { requireResultFits, sortInSteps } from '../sorted-sets/sorting.ts';
 import type { Row } from '../table/row.ts';
 import { coveringCells, distanceWithinM } from './area.ts';
 import { replyDistance, replyPosition, UNIT_SYNTAX } from './geo-values.ts';
-import { positionOf, scoresOf } from './geohash.ts';
-import { type Form, SearchQuery } from './search-query.ts';
+import { positionOf, scoreRangeOf } from './geohash.ts';
+import { type SearchCommand, SearchQuery } from './search-query.ts';
 
 interface Match {
   readonly member: Span;
@@ -31,11 +31,11 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
   let left = query.switches.has('any') ? query.count : Infinity;
   let work = 0;
   for (const cell of coveringCells(area)) {
-    const [lowest, end] = scoresOf(cell);
+    const [lowest, end] = scoreRangeOf(cell);
     for (const members = set.from(set.countBelow(lowest, false)); members.next() && members.score < end; ) {
       const { score } = members;
       const distanceM = distanceWithinM(area, positionOf(score));
-      if (++work % MEMBERS_PER_STEP === 0) yield undefined;
+      if (++work % MEMBERS_PER_YIELD === 0) yield undefined;
       if (distanceM === undefined) continue;
       yield { member: members.member, score, distanceM };
       if (--left === 0) return;
@@ -55,23 +55,23 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): Steps<M
       continue;
     }
     sizeBytes += match.member.length;
-    requireHoldable(held.length + 1, sizeBytes);
+    requireResultFits(held.length + 1, sizeBytes);
     // A span into a page would keep the whole page in memory.
     held.push({ ...match, member: match.member.copy() });
     if (held.length < 2 * count + SPARE_MATCHES) continue;
-    held = (yield* sorted(held, compare)).slice(0, count);
+    held = (yield* sortInSteps(held, compare)).slice(0, count);
     sizeBytes = held.reduce((sum, { member }) => sum + member.length, 0);
   }
-  return direction === 0 ? held : (yield* sorted(held, compare)).slice(0, count);
+  return direction === 0 ? held : (yield* sortInSteps(held, compare)).slice(0, count);
 }
 
 function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): Steps {
   const needsSorting = query.count < Infinity && !query.switches.has('any');
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (const match of needsSorting ? yield* selectMatches(set, query) : matchesOf(set, query)) {
     if (match !== undefined)
       result.set(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
-    if (match === undefined || pace.endsStep(match.member.length)) yield;
+    if (match === undefined || pace.shouldYield(match.member.length)) yield;
   }
 }
 
@@ -84,18 +84,18 @@ function replyMatch(reply: ReplyBuffer, query: SearchQuery, { member, score, dis
   if (switches.has('withcoord')) replyPosition(reply, positionOf(score));
 }
 
-function* search(call: Call, form: Form, acceptsStore: boolean): Steps {
+function* search(call: Call, form: SearchCommand, acceptsStore: boolean): Steps {
   const set = lookUpSortedSet(call, form === 'geosearchstore' ? 2 : 1);
   const query = new SearchQuery(call, set, form, acceptsStore);
   if (query.storeArg !== 0) {
     const event = form === 'geosearchstore' ? form : 'georadiusstore';
-    return yield* store(call, query.storeArg, event, (result) => storeMatches(set, query, result));
+    return yield* storeSortedSet(call, query.storeArg, event, (result) => storeMatches(set, query, result));
   }
   const matches = yield* selectMatches(set, query);
   call.reply.array(matches.length);
   for (const [index, match] of matches.entries()) {
     replyMatch(call.reply, query, match);
-    if ((index + 1) % MEMBERS_PER_STEP === 0) yield;
+    if ((index + 1) % MEMBERS_PER_YIELD === 0) yield;
   }
 }
 
@@ -141,7 +141,7 @@ function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
       writes: true,
       flags: ['denyoom'],
       keySpecs: [SOURCE, ...destinations],
-      ...sliced((call) => search(call, form, true)),
+      ...runsInSlices((call) => search(call, form, true)),
     },
     {
       name: `${form}_ro`,
@@ -151,7 +151,7 @@ function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
       syntax,
       flags: ['readonly'],
       keySpecs: [SOURCE],
-      ...sliced((call) => search(call, form, false)),
+      ...runsInSlices((call) => search(call, form, false)),
     },
   ];
 }
@@ -164,7 +164,7 @@ const geosearch: Row = {
   syntax: `key ${AREA} ${ORDERING} ${DETAILS}`,
   flags: ['readonly'],
   keySpecs: [SOURCE],
-  ...sliced((call) => search(call, 'geosearch', false)),
+  ...runsInSlices((call) => search(call, 'geosearch', false)),
 };
 
 const geosearchstore: Row = {
@@ -176,7 +176,7 @@ const geosearchstore: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['OW', 'update'] }, { ...SOURCE, first: 2 }],
-  ...sliced((call) => search(call, 'geosearchstore', false)),
+  ...runsInSlices((call) => search(call, 'geosearchstore', false)),
 };
 
 export const GEOSEARCH_ROWS: readonly Row[] = [

@@ -4,12 +4,12 @@ import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { integerAt } from '../lists/list-args.ts';
-import type { Area, Outline } from './area.ts';
-import { numberAt, positionAt, unitAt } from './geo-values.ts';
+import type { SearchArea, SearchShape } from './area.ts';
+import { numberAt, positionAt, unitMetresAt } from './geo-values.ts';
 import { memberPosition } from './geoadd.ts';
 import type { Position } from './geohash.ts';
 
-export type Form = 'georadius' | 'georadiusbymember' | 'geosearch' | 'geosearchstore';
+export type SearchCommand = 'georadius' | 'georadiusbymember' | 'geosearch' | 'geosearchstore';
 
 const SWITCHES = ['withdist', 'withhash', 'withcoord', 'any'] as const;
 
@@ -27,10 +27,10 @@ export class SearchQuery {
   readonly #set: SortedSet | undefined;
   #centreKind: 'member' | 'position' | undefined;
   #centre: Position | undefined;
-  #outline: Outline | undefined;
+  #outline: SearchShape | undefined;
 
   /** `acceptsStore` allows the options STORE and STOREDIST with a key. */
-  constructor(call: Call, set: SortedSet | undefined, form: Form, acceptsStore: boolean) {
+  constructor(call: Call, set: SortedSet | undefined, form: SearchCommand, acceptsStore: boolean) {
     this.#call = call;
     this.#set = set;
     const isSearch = form === 'geosearch' || form === 'geosearchstore';
@@ -47,8 +47,8 @@ export class SearchQuery {
   }
 
   /** Available if the key exists. */
-  get area(): Area {
-    return { centre: this.#centre as Position, outline: this.#outline as Outline };
+  get area(): SearchArea {
+    return { centre: this.#centre as Position, outline: this.#outline as SearchShape };
   }
 
   /** The number of values that the reply has for each member, besides its name. */
@@ -57,7 +57,7 @@ export class SearchQuery {
   }
 
   /** Parses the arguments before the options, and returns the index of the first option. */
-  #parseFixed(form: Form): number {
+  #parseFixed(form: SearchCommand): number {
     switch (form) {
       case 'georadius':
         this.#centre = positionAt(this.#call, 2);
@@ -139,7 +139,7 @@ export class SearchQuery {
   #parseRadius(arg: number): void {
     const radius = numberAt(this.#call, arg, 'ERR need numeric radius');
     if (radius < 0) throw new CommandAborted('ERR radius cannot be negative');
-    this.unitM = unitAt(this.#call, arg + 1);
+    this.unitM = unitMetresAt(this.#call, arg + 1);
     this.#outline = { radiusM: radius * this.unitM };
   }
 
@@ -147,11 +147,11 @@ export class SearchQuery {
     const width = numberAt(this.#call, arg, 'ERR need numeric width');
     const height = numberAt(this.#call, arg + 1, 'ERR need numeric height');
     if (width < 0 || height < 0) throw new CommandAborted('ERR height or width cannot be negative');
-    this.unitM = unitAt(this.#call, arg + 2);
+    this.unitM = unitMetresAt(this.#call, arg + 2);
     this.#outline = { widthM: width * this.unitM, heightM: height * this.unitM };
   }
 
-  #validate(form: Form, isSearch: boolean): void {
+  #validate(form: SearchCommand, isSearch: boolean): void {
     if (this.storeArg !== 0 && this.detailCount > 0) {
       const subject = form === 'geosearchstore' ? 'GEOSEARCHSTORE' : 'STORE option in GEORADIUS';
       throw new CommandAborted(`ERR ${subject} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);

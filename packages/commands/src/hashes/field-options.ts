@@ -2,7 +2,7 @@
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
-import { badExpiry, expiryOption, type ExpiryOption, momentOf } from '../values/expiry.ts';
+import { invalidExpiryError, expiryOption, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
 
 export const FIELDS_SYNTAX = 'FIELDS {numfields:integer field ...}';
 
@@ -20,7 +20,7 @@ export interface FieldArgs {
 }
 
 /** Parses a FIELDS clause that follows the key and ends the command. */
-export function onlyFields(call: Call): FieldArgs {
+export function parseFieldsClause(call: Call): FieldArgs {
   if (!call.isWord(2, 'fields')) abort('Mandatory argument FIELDS is missing or not at the right position');
   const count = call.int64(3);
   if (count === undefined || count < 1) abort('Number of fields must be a positive integer');
@@ -33,8 +33,8 @@ export function fieldExpiryAt(call: Call, arg: number, unit: ExpiryOption, comma
   const amount = call.int64(arg);
   if (amount === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (amount < 0) abort('invalid expire time, must be >= 0');
-  const moment = momentOf(unit, amount, call.node.wallMs());
-  if (moment === undefined || moment > MAX_EXPIRY_MS) throw new CommandAborted(badExpiry(command));
+  const moment = expiryTimeMsOf(unit, amount, call.node.wallMs());
+  if (moment === undefined || moment > MAX_EXPIRY_MS) throw new CommandAborted(invalidExpiryError(command));
   return Math.max(moment, 1);
 }
 
@@ -56,7 +56,7 @@ export function parseExpireOptions(call: Call): { fields: FieldArgs; condition: 
   return { fields, condition: [...conditions][0] };
 }
 
-export interface ExOptions {
+export interface GetSetExOptions {
   readonly fields: FieldArgs;
   /** A Unix time in ms, `flag` for PERSIST or KEEPTTL, or `undefined` if there is no option. */
   readonly expiry: number | 'flag' | undefined;
@@ -64,13 +64,13 @@ export interface ExOptions {
 }
 
 /** Parses the arguments of HGETEX or HSETEX. */
-export function parseExOptions(call: Call, name: 'hgetex' | 'hsetex'): ExOptions {
+export function parseGetSetExOptions(call: Call, name: 'hgetex' | 'hsetex'): GetSetExOptions {
   const { count } = call.args;
   const sets = name === 'hsetex';
   const flag = sets ? 'KEEPTTL' : 'PERSIST';
   let fields: FieldArgs | undefined;
-  let expiry: ExOptions['expiry'];
-  let condition: ExOptions['condition'];
+  let expiry: GetSetExOptions['expiry'];
+  let condition: GetSetExOptions['condition'];
   for (let at = 2; at < count; at += 1) {
     const unit = expiryOption(call, at);
     if (call.isWord(at, 'fields')) {

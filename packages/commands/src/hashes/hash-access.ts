@@ -7,7 +7,7 @@ import type { ExpiredFields } from '@torc/node/store/expired-fields';
 import { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import { argSpan, lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
-import { VisibleEntries } from '../elements/visible-entries.ts';
+import { LiveEntries } from '../collection-reads/live-entries.ts';
 import { removeKey, writeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 
@@ -31,38 +31,38 @@ function open(call: Call, opener: typeof openCollection): Hash | undefined {
   // The clock is read first, so that a record that has not expired has a live field at this time.
   const nowMs = call.node.wallMs();
   const collection = opener(call, 1, HASH_SHAPE);
-  return collection === undefined ? undefined : openedHash(call, 1, collection, nowMs);
+  return collection === undefined ? undefined : wrapHash(call, 1, collection, nowMs);
 }
 
 /**
  * Wraps the collection that was just opened for argument `arg`, after `nowMs` was read. A leader deletes the expired
  * fields that the command finds in it before it replies. Holds learn of them too, so that no long run brings one back.
  */
-export function openedHash(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
+export function wrapHash(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
   const hash = new Hash(collection, nowMs, call.view.expiresAtMs);
   const { holds, running } = call.node;
   let found: ExpiredFields | undefined;
-  let areHoldsTold = false;
+  let areHoldsNotified = false;
   hash.onExpired = (field) => {
     (found ??= running.foundExpiredFields(call.db, argSpan(call, arg), nowMs))?.add(field);
-    if (!holds.any || areHoldsTold) return;
+    if (!holds.any || areHoldsNotified) return;
     const { bytes, start, end } = argSpan(call, arg);
-    const key = new EngineKey().aim(call.db, bytes, start, end);
+    const key = new EngineKey().pointAt(call.db, bytes, start, end);
     const expiresAtMs = hash.lastExpiredAtMs();
     for (const hold of holds.all) hold.noteExpiredField(key, expiresAtMs);
-    areHoldsTold = true;
+    areHoldsNotified = true;
   };
   const ownHold = holds.any ? holds.all.find(({ keyspace }) => keyspace === call.keyspace) : undefined;
   if (ownHold !== undefined) hash.onProlonged = (oldExpiresAtMs) => ownHold.noteProlongedField(oldExpiresAtMs);
   return hash;
 }
 
-export function liveFields(hash: Hash): VisibleEntries {
-  return new VisibleEntries(hash.map, hash.count(), () => hash.isExpired(hash.map.field()));
+export function liveFields(hash: Hash): LiveEntries {
+  return new LiveEntries(hash.map, hash.count(), () => hash.isExpired(hash.map.field()));
 }
 
 /** Must follow the edits of every command. Reports the events, and deletes the key if no live field is left. */
-export function finishChange(call: Call, hash: Hash, event: KeyEvent, secondEvent?: KeyEvent): void {
+export function finishHashEdit(call: Call, hash: Hash, event: KeyEvent, secondEvent?: KeyEvent): void {
   const { collection } = hash;
   if (collection.isNew) notify(call, 'new', 1);
   if (hash.deleteExpired(EXPIRED_PER_WRITE) > 0) notify(call, 'hexpired', 1);
@@ -73,11 +73,11 @@ export function finishChange(call: Call, hash: Hash, event: KeyEvent, secondEven
     if (removeKey(call, 1)) notify(call, 'del', 1);
     return;
   }
-  storeLifetime(call, hash);
+  updateRecordExpiry(call, hash);
 }
 
 /** Gives the record of an edited hash the expiry that its fields require. The hash must have a live field. */
-export function storeLifetime(call: Call, hash: Hash): void {
+export function updateRecordExpiry(call: Call, hash: Hash): void {
   const expiresAtMs = hash.updateLifetime();
   if (expiresAtMs === hash.recordExpiresAtMs) return;
   const { bytes, start, end } = hash.collection.head.content();

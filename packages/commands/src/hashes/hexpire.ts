@@ -1,12 +1,18 @@
 /** The commands that set, read and remove the expiry of a hash's fields. Each replies with one integer per field. */
 import type { Call } from '../call.ts';
 import { argSpan } from '../collection-access.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import type { ExpiryOption } from '../values/expiry.ts';
-import { type ExpiryCondition, fieldExpiryAt, FIELDS_SYNTAX, onlyFields, parseExpireOptions } from './field-options.ts';
-import { finishChange, lookUpHash, openHash } from './hash-access.ts';
+import {
+  type ExpiryCondition,
+  fieldExpiryAt,
+  FIELDS_SYNTAX,
+  parseFieldsClause,
+  parseExpireOptions,
+} from './field-options.ts';
+import { finishHashEdit, lookUpHash, openHash } from './hash-access.ts';
 
 const NO_FIELD = -2;
 const NO_EXPIRY = -1;
@@ -23,12 +29,12 @@ const hpersist: Row = {
   summary: 'Removes the expiry of fields of a hash.',
   complexity: 'O(log N) per field',
   syntax: `key ${FIELDS_SYNTAX}`,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
-    const { first, end } = onlyFields(call);
+    const { first, end } = parseFieldsClause(call);
     reply.array(end - first);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let arg = first; arg < end; arg += 1) {
       const field = argSpan(call, arg);
       if (hash?.has(field) !== true) reply.integer(NO_FIELD);
@@ -37,9 +43,9 @@ const hpersist: Row = {
         hash.setExpiry(field, 0);
         reply.integer(CHANGED);
       }
-      if (pace.endsStep(field.length)) yield;
+      if (pace.shouldYield(field.length)) yield;
     }
-    if (hash?.collection.isChanged === true) finishChange(call, hash, 'hpersist');
+    if (hash?.collection.isChanged === true) finishHashEdit(call, hash, 'hpersist');
   }),
 };
 
@@ -53,7 +59,7 @@ function expireRow(name: string, option: ExpiryOption): Row {
     name,
     summary: `Sets the ${subject}, in ${unit}.`,
     syntax: `key ${time} [NX | XX | GT | LT] ${FIELDS_SYNTAX}`,
-    ...sliced((call) => expireFields(call, option, name)),
+    ...runsInSlices((call) => expireFields(call, option, name)),
   };
 }
 
@@ -66,7 +72,7 @@ function* expireFields(call: Call, option: ExpiryOption, command: string): Steps
   const isPast = expiresAtMs <= call.node.wallMs();
   let isChanged = false;
   reply.array(fields.end - fields.first);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = fields.first; arg < fields.end; arg += 1) {
     const field = argSpan(call, arg);
     if (hash?.has(field) !== true) reply.integer(NO_FIELD);
@@ -77,9 +83,9 @@ function* expireFields(call: Call, option: ExpiryOption, command: string): Steps
       reply.integer(isPast ? DELETED : CHANGED);
       isChanged = true;
     }
-    if (pace.endsStep(field.length)) yield;
+    if (pace.shouldYield(field.length)) yield;
   }
-  if (hash !== undefined && isChanged) finishChange(call, hash, isPast ? 'hdel' : 'hexpire');
+  if (hash !== undefined && isChanged) finishHashEdit(call, hash, isPast ? 'hdel' : 'hexpire');
 }
 
 /** A field without an expiry counts as expiring later than any time. */
@@ -100,15 +106,15 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
     keySpecs: [{ flags: ['RO', 'access'] }],
     tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
     summary: `Returns the ${subject}, in ${unit}: -1 for no expiry, -2 for no field.`,
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
-      const { first, end } = onlyFields(call);
+      const { first, end } = parseFieldsClause(call);
       reply.array(end - first);
-      const pace = new Pace();
+      const pace = new YieldPacer();
       for (let arg = first; arg < end; arg += 1) {
         const field = argSpan(call, arg);
-        if (pace.endsStep(field.length)) yield;
+        if (pace.shouldYield(field.length)) yield;
         if (hash?.has(field) !== true) {
           reply.integer(NO_FIELD);
           continue;

@@ -3,12 +3,17 @@ import type { Span } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
-import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
-import { pickCountAt, replyOnePick, replyPicks, requireReplyRoom } from '../elements/random-picks.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
+import {
+  randomCountAt,
+  replyRandomEntry,
+  replyRandomEntries,
+  requireReplyFits,
+} from '../collection-reads/random-entries.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe, INT64_MAX } from '../values/int64.ts';
 import { liveFields, lookUpHash } from './hash-access.ts';
@@ -29,7 +34,7 @@ const hget: Row = {
   run: (call) => replyValue(call.reply, lookUpHash(call)?.get(argSpan(call, 2))),
 };
 
-const VALUES: Batches<Hash | undefined> = {
+const VALUES: ArgumentBatches<Hash | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, hash): number {
@@ -85,12 +90,12 @@ function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and val
     summary: `Returns all ${parts} of a hash.`,
     complexity: 'O(N)',
     syntax: 'key',
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
       const fields = hash === undefined ? undefined : liveFields(hash);
       const count = fields?.count ?? 0;
-      requireReplyRoom(hasFields && hasValues ? 2 * count : count);
+      requireReplyFits(hasFields && hasValues ? 2 * count : count);
       if (hasFields && hasValues) reply.map(count);
       else reply.array(count);
       if (fields === undefined) return;
@@ -111,7 +116,7 @@ const hscan: Row = {
   summary: 'Returns a page of the fields and values of a hash, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: `${SCAN_SYNTAX} [NOVALUES]`,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { reply } = call;
     const scan = new ElementScan(call);
     const hash = lookUpHash(call);
@@ -126,7 +131,8 @@ const hscan: Row = {
     };
     const { map } = hash;
     const isCompact = (): boolean =>
-      map.count <= COMPACT.hashFields && Math.max(map.field().length, map.value().length) <= COMPACT.elementBytes;
+      map.count <= COMPACT_LIMITS.hashFields &&
+      Math.max(map.field().length, map.value().length) <= COMPACT_LIMITS.elementBytes;
     yield* scan.replyPage(map, write, isCompact, true);
   }),
 };
@@ -138,25 +144,25 @@ const hrandfield: Row = {
   summary: 'Returns random fields of a hash. With a negative count, they may repeat.',
   complexity: 'O(log N) per field',
   syntax: 'key [count:integer [WITHVALUES]]',
-  ...sliced((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
+  ...runsInSlices((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
 };
 
 function* pickField(call: Call): Steps {
   const hash = lookUpHash(call);
   if (hash === undefined) return call.reply.null();
-  yield* replyOnePick(call, liveFields(hash), () => replySpan(call.reply, hash.map.field()));
+  yield* replyRandomEntry(call, liveFields(hash), () => replySpan(call.reply, hash.map.field()));
 }
 
 function* pickFields(call: Call): Steps {
   const { args, reply } = call;
-  const count = pickCountAt(call, 2);
+  const count = randomCountAt(call, 2);
   const hasValues = args.count > 3;
   if (args.count > 4 || (hasValues && !call.isWord(3, 'withvalues'))) return reply.error(SYNTAX_ERROR);
   if (hasValues && (count > INT64_MAX / 2n || count < -INT64_MAX / 2n)) return reply.error('ERR value is out of range');
   const hash = lookUpHash(call);
   if (hash === undefined) return reply.array(0);
   const isNested = hasValues && reply.protocol === 3;
-  yield* replyPicks(call, liveFields(hash), clampToSafe(count), hasValues && !isNested ? 2 : 1, () => {
+  yield* replyRandomEntries(call, liveFields(hash), clampToSafe(count), hasValues && !isNested ? 2 : 1, () => {
     if (isNested) reply.array(2);
     replySpan(reply, hash.map.field());
     if (hasValues) replySpan(reply, hash.map.value());

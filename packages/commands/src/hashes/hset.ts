@@ -3,18 +3,18 @@ import { asciiBytes } from '@torc/base/bytes';
 import { Span } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
 import { NOT_AN_INTEGER } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, elementSpan, replySpan } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
 import { addLongDouble, longDoubleText, parseLongDouble } from '../strings/long-double.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 import { addInt64, parseInt64 } from '../values/int64.ts';
-import { finishChange, newHash, openHash } from './hash-access.ts';
+import { finishHashEdit, newHash, openHash } from './hash-access.ts';
 
 const ZERO = Span.of(asciiBytes('0'));
 
-const HSET_PAIRS: Batches<Hash> = {
+const HSET_PAIRS: ArgumentBatches<Hash> = {
   first: 2,
   width: 2,
   run(call, first, end, hash): number {
@@ -27,7 +27,7 @@ const HSET_PAIRS: Batches<Hash> = {
     return added;
   },
   finish(call, added, hash): void {
-    finishChange(call, hash, 'hset');
+    finishHashEdit(call, hash, 'hset');
     call.reply.integer(added);
   },
 };
@@ -44,10 +44,10 @@ const hset: Row = {
   run: (call) => runBatches(call, HSET_PAIRS, openForPairs(call, hset)),
 };
 
-const HMSET_PAIRS: Batches<Hash> = {
+const HMSET_PAIRS: ArgumentBatches<Hash> = {
   ...HSET_PAIRS,
   finish(call, _, hash): void {
-    finishChange(call, hash, 'hset');
+    finishHashEdit(call, hash, 'hset');
     call.reply.ok();
   },
 };
@@ -78,12 +78,12 @@ const hsetnx: Row = {
     const field = elementSpan(call, 2);
     if (hash.has(field)) return call.reply.integer(0);
     hash.set(field, elementSpan(call, 3));
-    finishChange(call, hash, 'hset');
+    finishHashEdit(call, hash, 'hset');
     call.reply.integer(1);
   },
 };
 
-const DELETIONS: Batches<Hash> = {
+const DELETIONS: ArgumentBatches<Hash> = {
   first: 2,
   width: 1,
   run(call, first, end, hash): number {
@@ -92,7 +92,7 @@ const DELETIONS: Batches<Hash> = {
     return deleted;
   },
   finish(call, deleted, hash): void {
-    if (deleted > 0) finishChange(call, hash, 'hdel');
+    if (deleted > 0) finishHashEdit(call, hash, 'hdel');
     call.reply.integer(deleted);
   },
 };
@@ -131,7 +131,7 @@ const hincrby: Row = {
     const sum = addInt64(value, by);
     if (sum === undefined) return reply.error('ERR increment or decrement would overflow');
     hash.set(field, Span.of(asciiBytes(String(sum))));
-    finishChange(call, hash, 'hincrby');
+    finishHashEdit(call, hash, 'hincrby');
     reply.int64(sum);
   },
 };
@@ -155,7 +155,7 @@ const hincrbyfloat: Row = {
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = Span.of(asciiBytes(longDoubleText(sum)));
     hash.set(field, text);
-    finishChange(call, hash, 'hincrbyfloat');
+    finishHashEdit(call, hash, 'hincrbyfloat');
     replySpan(reply, text);
   },
 };

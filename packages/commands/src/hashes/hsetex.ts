@@ -2,11 +2,11 @@
 import type { Hash } from '@torc/collections/types/hash';
 import type { Call } from '../call.ts';
 import { argSpan, elementSpan } from '../collection-access.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
-import { type ExOptions, FIELDS_SYNTAX, onlyFields, parseExOptions } from './field-options.ts';
-import { finishChange, newHash, openHash } from './hash-access.ts';
+import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
+import { finishHashEdit, newHash, openHash } from './hash-access.ts';
 import { replyValue } from './hget.ts';
 
 const EXPIRY_SYNTAX =
@@ -22,33 +22,33 @@ const hsetex: Row = {
   complexity: 'O(log N) per field',
   syntax: `key [FNX | FXX] [${EXPIRY_SYNTAX} | KEEPTTL] FIELDS {numfields:integer {field value} ...}`,
   replyIfChanged: ONE_REPLY,
-  ...sliced(function* (call) {
-    const options = parseExOptions(call, 'hsetex');
+  ...runsInSlices(function* (call) {
+    const options = parseGetSetExOptions(call, 'hsetex');
     const { fields, expiry } = options;
     const hash = openHash(call) ?? newHash(call);
     if (options.condition !== undefined && !(yield* holds(call, hash, options))) return call.reply.integer(0);
     const isPast = typeof expiry === 'number' && expiry <= hash.nowMs;
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let arg = fields.first; arg < fields.end; arg += 2) {
       const field = elementSpan(call, arg);
       const value = elementSpan(call, arg + 1);
       hash.set(field, value);
       if (isPast) hash.delete(field);
       else if (expiry !== 'flag') hash.setExpiry(field, expiry ?? 0);
-      if (pace.endsStep(field.length + value.length)) yield;
+      if (pace.shouldYield(field.length + value.length)) yield;
     }
-    if (typeof expiry === 'number') finishChange(call, hash, 'hset', isPast ? 'hdel' : 'hexpire');
-    else finishChange(call, hash, 'hset');
+    if (typeof expiry === 'number') finishHashEdit(call, hash, 'hset', isPast ? 'hdel' : 'hexpire');
+    else finishHashEdit(call, hash, 'hset');
     call.reply.integer(1);
   }),
 };
 
-function* holds(call: Call, hash: Hash, { condition, fields }: ExOptions): Steps<boolean> {
-  const pace = new Pace();
+function* holds(call: Call, hash: Hash, { condition, fields }: GetSetExOptions): Steps<boolean> {
+  const pace = new YieldPacer();
   for (let arg = fields.first; arg < fields.end; arg += 2) {
     const field = argSpan(call, arg);
     if (hash.has(field) !== (condition === 'fxx')) return false;
-    if (pace.endsStep(field.length)) yield;
+    if (pace.shouldYield(field.length)) yield;
   }
   return true;
 }
@@ -62,27 +62,27 @@ const hgetex: Row = {
   summary: 'Returns the values of fields of a hash, and sets or removes their expiry.',
   complexity: 'O(log N) per field',
   syntax: `key [${EXPIRY_SYNTAX} | PERSIST] ${FIELDS_SYNTAX}`,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
-    const { fields, expiry } = parseExOptions(call, 'hgetex');
+    const { fields, expiry } = parseGetSetExOptions(call, 'hgetex');
     const isPast = typeof expiry === 'number' && expiry <= call.node.wallMs();
     let isChanged = false;
     reply.array(fields.end - fields.first);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let arg = fields.first; arg < fields.end; arg += 1) {
       const field = argSpan(call, arg);
       const value = hash?.get(field);
       replyValue(reply, value);
-      if (pace.endsStep(field.length + (value?.length ?? 0))) yield;
+      if (pace.shouldYield(field.length + (value?.length ?? 0))) yield;
       if (hash === undefined || value === undefined || expiry === undefined) continue;
       isChanged ||= expiry !== 'flag' || hash.expiryOf(field) !== 0;
       if (isPast) hash.delete(field);
       else hash.setExpiry(field, expiry === 'flag' ? 0 : expiry);
     }
     if (hash === undefined || !isChanged) return;
-    if (expiry === 'flag') finishChange(call, hash, 'hpersist');
-    else finishChange(call, hash, isPast ? 'hdel' : 'hexpire');
+    if (expiry === 'flag') finishHashEdit(call, hash, 'hpersist');
+    else finishHashEdit(call, hash, isPast ? 'hdel' : 'hexpire');
   }),
 };
 
@@ -92,20 +92,20 @@ const hgetdel: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
   summary: 'Returns the values of fields of a hash, and deletes the fields.',
   syntax: `key ${FIELDS_SYNTAX}`,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
-    const { first, end } = onlyFields(call);
+    const { first, end } = parseFieldsClause(call);
     reply.array(end - first);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let arg = first; arg < end; arg += 1) {
       const field = argSpan(call, arg);
       const value = hash?.get(field);
       replyValue(reply, value);
       hash?.delete(field);
-      if (pace.endsStep(field.length + (value?.length ?? 0))) yield;
+      if (pace.shouldYield(field.length + (value?.length ?? 0))) yield;
     }
-    if (hash?.collection.isChanged === true) finishChange(call, hash, 'hdel');
+    if (hash?.collection.isChanged === true) finishHashEdit(call, hash, 'hdel');
   }),
 };
 

@@ -8,9 +8,9 @@
  *               01nnnnnn nnnnnnnn  n + 1 zeros
  *               1vvvvvnn           n + 1 times the value v + 1
  */
-import { asciiBytes, equalBytes, wordsOf } from '@torc/base/bytes';
+import { asciiBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
 import { CommandAborted } from '../errors.ts';
-import { REGISTER_COUNT, REGISTER_VALUES } from './registers.ts';
+import { REGISTER_COUNT, REGISTER_VALUE_COUNT } from './registers.ts';
 
 const MAGIC = asciiBytes('HYLL');
 const ENCODING_AT = 4;
@@ -44,14 +44,14 @@ export function isDense(value: Uint8Array): boolean {
 
 export function cachedCount(value: Uint8Array): bigint | undefined {
   const isOutdated = ((value[HEADER_BYTES - 1] as number) & OUTDATED) !== 0;
-  return isOutdated ? undefined : wordsOf(value).getBigUint64(COUNT_AT, true);
+  return isOutdated ? undefined : dataViewOf(value).getBigUint64(COUNT_AT, true);
 }
 
 export function denseRegister(value: Uint8Array, index: number): number {
   const bit = index * REGISTER_BITS;
   const at = HEADER_BYTES + (bit >>> 3);
   const following = (bit & 7) + REGISTER_BITS > 8 ? (value[at + 1] as number) : 0;
-  return (((value[at] as number) | (following << 8)) >>> (bit & 7)) & (REGISTER_VALUES - 1);
+  return (((value[at] as number) | (following << 8)) >>> (bit & 7)) & (REGISTER_VALUE_COUNT - 1);
 }
 
 /** Also marks the cached count as outdated. */
@@ -65,9 +65,10 @@ export function setDenseRegister(value: Uint8Array, index: number, register: num
 }
 
 /** Raises each of `registers` to the stored one. Aborts the command if the runs do not add up to all registers. */
-export function mergeInto(registers: Uint8Array, value: Uint8Array): void {
+export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
   if (isDense(value)) {
-    for (let index = 0; index < REGISTER_COUNT; index += 1) raise(registers, index, denseRegister(value, index));
+    for (let index = 0; index < REGISTER_COUNT; index += 1)
+      raiseRegister(registers, index, denseRegister(value, index));
     return;
   }
   let index = 0;
@@ -78,7 +79,7 @@ export function mergeInto(registers: Uint8Array, value: Uint8Array): void {
     else if (byte < VALUES) index += (((byte - LONG_ZEROS) << 8) | (value[at++] ?? 0)) + 1;
     else {
       const end = index + (byte % MAX_REPEATS) + 1;
-      for (; index < end; index += 1) raise(registers, index, ((byte - VALUES) >>> 2) + 1);
+      for (; index < end; index += 1) raiseRegister(registers, index, ((byte - VALUES) >>> 2) + 1);
     }
   }
   if (index !== REGISTER_COUNT || at !== value.length) {
@@ -87,14 +88,14 @@ export function mergeInto(registers: Uint8Array, value: Uint8Array): void {
 }
 
 /** Returns whether the register was lower. An index beyond the last register changes nothing. */
-export function raise(registers: Uint8Array, index: number, register: number): boolean {
+export function raiseRegister(registers: Uint8Array, index: number, register: number): boolean {
   const isLower = index < REGISTER_COUNT && (registers[index] as number) < register;
   if (isLower) registers[index] = register;
   return isLower;
 }
 
 /** Uses the sparse encoding if `maySparse` is set and the registers fit it. */
-export function encode(registers: Uint8Array, maySparse: boolean): Uint8Array {
+export function encodeRegisters(registers: Uint8Array, maySparse: boolean): Uint8Array {
   const sparse = maySparse ? encodeSparse(registers) : undefined;
   if (sparse !== undefined) return sparse;
   const value = withHeader(DENSE, DENSE_BYTES);

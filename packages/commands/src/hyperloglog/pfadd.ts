@@ -1,26 +1,26 @@
 /** PFADD, PFCOUNT and PFMERGE. Unlike in Redis, PFCOUNT does not cache its result in the value, so it never writes. */
-import { COLLECTIONS } from '@torc/base/ports/transport';
-import { argBytes, type CommandArgs } from '../args.ts';
-import { areFew } from '../argument-batches.ts';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
+import { argLength, type CommandArgs } from '../args.ts';
+import { hasFewArgs } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { lookUpString, readString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { runSteps, sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runSteps, runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 import { INT64_MIN } from '../values/int64.ts';
-import { rewrite } from '../values/rewrite.ts';
+import { rewriteValue } from '../values/rewrite.ts';
 import {
   cachedCount,
   denseRegister,
-  encode,
+  encodeRegisters,
   isDense,
-  mergeInto,
-  raise,
+  mergeRegisters,
+  raiseRegister,
   requireHyperLogLog,
   setDenseRegister,
 } from './encoding.ts';
-import { estimate, observationOf, REGISTER_COUNT, REGISTER_VALUES } from './registers.ts';
+import { estimateCardinality, registerUpdateOf, REGISTER_COUNT, REGISTER_VALUE_COUNT } from './registers.ts';
 
 /** All commands share these decoded registers, so none may keep them across a yield. */
 const REGISTERS = new Uint8Array(REGISTER_COUNT);
@@ -36,8 +36,8 @@ function viewedValue({ view }: Call): Uint8Array {
 type Observations = (offer: (index: number, register: number) => void) => void;
 
 function observe({ bytes, starts, ends }: CommandArgs, arg: number, offer: Parameters<Observations>[0]): void {
-  const observation = observationOf(bytes, starts[arg] as number, ends[arg] as number);
-  offer(Math.floor(observation / REGISTER_VALUES), observation % REGISTER_VALUES);
+  const observation = registerUpdateOf(bytes, starts[arg] as number, ends[arg] as number);
+  offer(Math.floor(observation / REGISTER_VALUE_COUNT), observation % REGISTER_VALUE_COUNT);
 }
 
 function addFew(call: Call): void {
@@ -50,11 +50,11 @@ function addFew(call: Call): void {
 function* addMany(call: Call): Steps {
   const { args } = call;
   const observed = new Uint8Array(REGISTER_COUNT);
-  const collect = (index: number, register: number): boolean => raise(observed, index, register);
-  const pace = new Pace();
+  const collect = (index: number, register: number): boolean => raiseRegister(observed, index, register);
+  const pace = new YieldPacer();
   for (let arg = 2; arg < args.count; arg += 1) {
     observe(args, arg, collect);
-    if (pace.endsStep(argBytes(args, arg))) yield;
+    if (pace.shouldYield(argLength(args, arg))) yield;
   }
   add(call, (offer) => {
     for (let index = 0; index < REGISTER_COUNT; index += 1)
@@ -69,7 +69,7 @@ function add(call: Call, observations: Observations): void {
       ? addToDense(observations, stored)
       : addToSparse(call.args, observations, stored);
   if (value === undefined) return call.reply.integer(0);
-  rewrite(call, value);
+  rewriteValue(call, value);
   notify(call, 'pfadd', 1);
   call.reply.integer(1);
 }
@@ -90,27 +90,27 @@ function addToSparse(
   stored: Uint8Array | undefined,
 ): Uint8Array | undefined {
   REGISTERS.fill(0);
-  if (stored !== undefined && args.count > 2) mergeInto(REGISTERS, stored);
+  if (stored !== undefined && args.count > 2) mergeRegisters(REGISTERS, stored);
   let isChanged = stored === undefined;
   observations((index, register) => {
-    if (raise(REGISTERS, index, register)) isChanged = true;
+    if (raiseRegister(REGISTERS, index, register)) isChanged = true;
   });
-  return isChanged ? encode(REGISTERS, true) : undefined;
+  return isChanged ? encodeRegisters(REGISTERS, true) : undefined;
 }
 
 /** Merges the values of all keys into `registers`, and returns whether any of them is dense. */
 function* mergeKeys(call: Call, registers: Uint8Array): Steps<boolean> {
   let hasDense = false;
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = 1; arg < call.args.count; arg += 1) {
     const isFound = lookUpString(call, arg);
     if (isFound) {
       const value = viewedValue(call);
       hasDense ||= isDense(value);
-      mergeInto(registers, value);
+      mergeRegisters(registers, value);
     }
     // A value has thousands of registers, so each is a step.
-    if (isFound || pace.endsStep(0)) yield;
+    if (isFound || pace.shouldYield(0)) yield;
   }
   return hasDense;
 }
@@ -120,7 +120,7 @@ function countOne(call: Call): void {
   const value = viewedValue(call);
   const cached = cachedCount(value);
   if (cached !== undefined) return call.reply.int64(cached);
-  mergeInto(REGISTERS.fill(0), value);
+  mergeRegisters(REGISTERS.fill(0), value);
   replyEstimate(call, REGISTERS);
 }
 
@@ -132,7 +132,7 @@ function* countUnion(call: Call): Steps {
 
 /** Only a forged value has an estimate beyond 64 bits. Redis then answers with the lowest integer. */
 function replyEstimate({ reply }: Call, registers: Uint8Array): void {
-  const count = estimate(registers);
+  const count = estimateCardinality(registers);
   reply.int64(count < 2 ** 63 ? BigInt(count) : INT64_MIN);
 }
 
@@ -145,9 +145,9 @@ const pfadd: Row = {
   writes: true,
   flags: ['denyoom', 'fast'],
   keySpecs: [{ flags: ['RW', 'insert'] }],
-  needsFeature: COLLECTIONS,
+  needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: ONE_REPLY,
-  run: (call) => (areFew(call.args) ? addFew(call) : runSteps(call, addMany(call))),
+  run: (call) => (hasFewArgs(call.args) ? addFew(call) : runSteps(call, addMany(call))),
 };
 
 const pfcount: Row = {
@@ -158,7 +158,7 @@ const pfcount: Row = {
   syntax: 'key ...',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RW', 'access'], last: -1, notes: 'RW as in Redis, which caches the count in the value' }],
-  needsFeature: COLLECTIONS,
+  needsFeature: FEATURE_COLLECTIONS,
   run: (call) => (call.args.count === 2 ? countOne(call) : runSteps(call, countUnion(call))),
 };
 
@@ -171,13 +171,13 @@ const pfmerge: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'access', 'insert'] }, { flags: ['RO', 'access'], first: 2, last: -1 }],
-  needsFeature: COLLECTIONS,
+  needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const registers = new Uint8Array(REGISTER_COUNT);
     const hasDense = yield* mergeKeys(call, registers);
     readString(call, 1);
-    rewrite(call, encode(registers, !hasDense));
+    rewriteValue(call, encodeRegisters(registers, !hasDense));
     notify(call, 'pfadd', 1);
     call.reply.ok();
   }),

@@ -1,13 +1,13 @@
 /** DEL, UNLINK, EXISTS, TOUCH and TYPE. */
 import { TYPE_NAMES } from '@torc/base/record/value-type';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { lookUpKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
 
-const DELETIONS: Batches = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
-const LOOKUPS: Batches = { first: 1, width: 1, run: countKeys, finish: replyCount };
+const DELETIONS: ArgumentBatches = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
+const LOOKUPS: ArgumentBatches = { first: 1, width: 1, run: countKeys, finish: replyCount };
 
 function deleteKeys(call: Call, first: number, end: number): number {
   let removed = 0;

@@ -4,7 +4,7 @@ import type { Call } from '../call.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
-import { badExpiry, type ExpiryOption, momentOf } from '../values/expiry.ts';
+import { invalidExpiryError, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
 import { keyExpiryOf, setKeyExpiry } from '../values/key-expiry.ts';
 
 function expireRow(name: string, since: string, option: ExpiryOption): Row {
@@ -59,8 +59,8 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   const amount = call.int64(2);
   if (amount === undefined) return reply.error(NOT_AN_INTEGER);
   const wallMs = call.node.wallMs();
-  const moment = momentOf(option, amount, wallMs);
-  if (moment === undefined) return reply.error(badExpiry(command));
+  const moment = expiryTimeMsOf(option, amount, wallMs);
+  if (moment === undefined) return reply.error(invalidExpiryError(command));
   if (!readKey(call, 1) || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
   if (moment <= wallMs) removeKey(call, 1);
   else setKeyExpiry(call, moment);

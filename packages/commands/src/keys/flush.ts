@@ -2,23 +2,29 @@
  * FLUSHDB and FLUSHALL. A standalone node, or the leader of an unsharded database, deletes the keys while other
  * commands wait. In a sharded database they are deleted page by page while other commands run.
  */
-import { reasonOf, Refusal } from '@torc/base/errors';
+import { stripNothingWrittenClause, Refusal } from '@torc/base/errors';
 import { MAX_CHANGE_BYTES } from '@torc/node/store/running-command';
 import type { EngineKey } from '@torc/storage/key';
 import { WRITE } from '../acl/user.ts';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { answerError, REJECTION_CODES, type Render } from '../render.ts';
+import { renderError, REJECTION_CODES, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { isError, lineOf } from '../routing/reply-parts.ts';
+import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { removeAtLeaders } from './remove-keys.ts';
-import { walkKeys } from './walk.ts';
-import { askLeader, placeOf, requireWholeDatabase, transactionKeys, wholeDatabase } from './whole-database.ts';
+import { deleteViaLeaders } from './remove-keys.ts';
+import { scanRingKeys } from './walk.ts';
+import {
+  runAtDatabaseLeader,
+  databaseRoutingKey,
+  requireUnsharded,
+  transactionKeys,
+  wholeDatabaseCommand,
+} from './whole-database.ts';
 
-const flushing = wholeDatabase(flushInTransaction);
+const flushing = wholeDatabaseCommand(flushInTransaction);
 
 const flushdb: Row = {
   name: 'flushdb',
@@ -37,9 +43,9 @@ const flushdb: Row = {
     call.waitForAll();
     flushing.run(call);
   },
-  begin: (call) => flushHere(call, [call.db]),
+  begin: (call) => flushLocally(call, [call.db]),
   comesAfterAll: true,
-  onRing: (call, _ring, ringHost) => flushThere(call, ringHost, [call.db]),
+  onRing: (call, _ring, ringHost) => flushOnRing(call, ringHost, [call.db]),
 };
 
 const flushall: Row = {
@@ -48,9 +54,9 @@ const flushall: Row = {
   summary: 'Deletes every key in all databases.',
   databases: () => 'all',
   coversDatabase: false,
-  places: (call) => allDatabases(call).map(placeOf),
-  begin: (call) => flushHere(call, allDatabases(call)),
-  onRing: (call, ring, ringHost) => flushThere(call, ringHost, ring.buckets),
+  places: (call) => allDatabases(call).map(databaseRoutingKey),
+  begin: (call) => flushLocally(call, allDatabases(call)),
+  onRing: (call, ring, ringHost) => flushOnRing(call, ringHost, ring.buckets),
 };
 
 /** The number of databases that are flushed concurrently. Most are empty, so their cost is only network round trips. */
@@ -69,20 +75,20 @@ function allDatabases({ node }: Call): number[] {
 
 function* flushInTransaction(call: Call): Steps {
   const { db, keyspace, next, reply } = call;
-  if (!isSound(call)) return reply.error(SYNTAX_ERROR);
+  if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
   const remove = ({ bytes, start, end }: EngineKey): boolean => {
     keyspace.write(db, bytes, start, end, next.deletion());
     if (keyspace.pendingBytes > MAX_CHANGE_BYTES) throw new CommandAborted(TOO_LARGE);
     return false;
   };
-  yield* transactionKeys(call).list({ from: 0, most: Infinity, onExpired: remove }, remove);
+  yield* transactionKeys(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
   reply.ok();
 }
 
-async function flushHere(call: Call, dbs: readonly number[]): Promise<Render> {
+async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRenderer> {
   const { server, node } = call;
-  if (!isSound(call)) return answerError(SYNTAX_ERROR);
-  requireWholeDatabase(call);
+  if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
+  requireUnsharded(call);
   const refusedBefore = server.refusedBatches;
   const isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.partition);
   // The deletes span several write batches, but the reply waits only for the last one. An earlier batch may have been
@@ -90,20 +96,20 @@ async function flushHere(call: Call, dbs: readonly number[]): Promise<Render> {
   if (server.refusedBatches !== refusedBefore) {
     throw new Refusal('disk-full', 'the disk was temporarily full: some keys may not have been deleted; flush again');
   }
-  if (!isComplete) return answerError(`UNAVAILABLE the flush was interrupted; ${INCOMPLETE}`);
+  if (!isComplete) return renderError(`UNAVAILABLE the flush was interrupted; ${INCOMPLETE}`);
   return (reply) => reply.ok();
 }
 
 /** Has the leaders delete all keys of these databases. After an error, some keys may remain. */
-async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number[]): Promise<Render> {
-  if (!isSound(call)) return answerError(SYNTAX_ERROR);
-  if (ringHost.ring.hasStrandedHints) return answerError(STRANDED);
+async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonly number[]): Promise<ReplyRenderer> {
+  if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
+  if (ringHost.ring.hasStrandedHints) return renderError(STRANDED);
   for (let at = 0; at < dbs.length; at += BUCKETS_AT_ONCE) {
     const problems = await Promise.all(
       dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(call, ringHost, db)),
     );
     const problem = problems.find((one) => one !== undefined);
-    if (problem !== undefined) return answerError(`${reasonOf(problem)}; ${INCOMPLETE}`);
+    if (problem !== undefined) return renderError(`${stripNothingWrittenClause(problem)}; ${INCOMPLETE}`);
   }
   return (reply) => reply.ok();
 }
@@ -112,22 +118,22 @@ async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number
 async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
   // The leader's deletes belong to no request, so it cannot apply other consistency levels to them.
   const needsMajority = call.session.writeLevel === 'quorum' || call.session.writeLevel === 'strict';
-  const reply = needsMajority ? await askLeader(call, ringHost, db, 'FLUSHDB') : undefined;
+  const reply = needsMajority ? await runAtDatabaseLeader(call, ringHost, db, 'FLUSHDB') : undefined;
   if (reply === undefined) return flushKeyByKey(call, ringHost, db);
-  return isError(reply) ? lineOf(reply) : undefined;
+  return isError(reply) ? firstLineOf(reply) : undefined;
 }
 
 async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
   let problem: string | undefined;
   const take = async (keys: readonly Uint8Array[]): Promise<boolean> => {
-    problem = await removeAtLeaders(call, ringHost, db, keys);
+    problem = await deleteViaLeaders(call, ringHost, db, keys);
     return problem !== undefined;
   };
-  const failed = await walkKeys(call, ringHost.ring, { db, take });
+  const failed = await scanRingKeys(call, ringHost.ring, { db, take });
   return failed === undefined ? problem : `${REJECTION_CODES[failed.code]} ${failed.text}`;
 }
 
-function isSound(call: Call): boolean {
+function hasValidMode(call: Call): boolean {
   const { count } = call.args;
   return count === 1 || (count === 2 && (call.isWord(1, 'async') || call.isWord(1, 'sync')));
 }

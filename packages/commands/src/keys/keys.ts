@@ -1,15 +1,15 @@
 /** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
 import { Glob } from '@torc/base/glob';
-import type { KeyVisit } from '@torc/node/store/key-walk';
+import type { KeyVisitor } from '@torc/node/store/key-walk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
-import type { Render } from '../render.ts';
-import { keyScope } from '../routing/scan-scope.ts';
+import type { ReplyRenderer } from '../render.ts';
+import { keyScopeFilter } from '../routing/scan-scope.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { deferred, eachKey, LAST_POSITION } from './walk.ts';
-import { askLeader, transactionKeys, visibleKeys, wholeDatabase } from './whole-database.ts';
+import { asyncCommand, eachKey, MAX_RING_POSITION } from './walk.ts';
+import { runAtDatabaseLeader, transactionKeys, visibleKeys, wholeDatabaseCommand } from './whole-database.ts';
 
 /** Limits for the reply of KEYS, which is held in memory. A larger result is an error. */
 const MAX_KEYS = 1_000_000;
@@ -24,13 +24,13 @@ const keys: Row = {
   summary: 'Returns every key in the database that matches a pattern.',
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
-  ...deferred(async (call) => {
+  ...asyncCommand(async (call) => {
     const matches = new Matches(call.copy(1));
     return (await eachKey(call, {}, matches.add)) ?? matches.render;
   }),
-  ...wholeDatabase(function* (call): Steps {
+  ...wholeDatabaseCommand(function* (call): Steps {
     const matches = new Matches(call.copy(1));
-    yield* transactionKeys(call).list({ from: 0, most: Infinity }, ifVisible(call, matches.add));
+    yield* transactionKeys(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
     matches.render(call.reply);
   }),
 };
@@ -59,7 +59,7 @@ class Matches {
     return this.#isTooMuch;
   };
 
-  readonly render: Render = (reply) => {
+  readonly render: ReplyRenderer = (reply) => {
     if (this.#isTooMuch) return reply.error(`ERR more than ${MAX_KEYS} keys or ${MAX_BYTES} bytes match: use SCAN`);
     reply.array(this.#count);
     reply.reserveValues(this.#found.end);
@@ -67,7 +67,7 @@ class Matches {
   };
 }
 
-function ifVisible(call: Call, visit: KeyFilter): KeyVisit {
+function ifVisible(call: Call, visit: KeyFilter): KeyVisitor {
   const isVisible = visibleKeys(call);
   return ({ bytes, start, end }) => isVisible?.(bytes, start, end) !== false && visit(bytes, start, end);
 }
@@ -81,12 +81,12 @@ const dbsize: Row = {
   since: '1.0.0',
   summary:
     'Counts the keys in the database, including expired ones that are not deleted yet. A sharded database is scanned, and counts only live keys.',
-  ...wholeDatabase(countKeys),
+  ...wholeDatabaseCommand(countKeys),
   comesAfterAll: true,
   async onRing(call, _ring, ringHost) {
     const { db } = call;
-    const isInScope = keyScope(ringHost, db)?.(0) ?? true;
-    const reply = isInScope ? await askLeader(call, ringHost, db, 'DBSIZE') : undefined;
+    const isInScope = keyScopeFilter(ringHost, db)?.(0) ?? true;
+    const reply = isInScope ? await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE') : undefined;
     return reply === undefined ? countByScan(call) : (into) => into.raw(reply);
   },
 };
@@ -96,7 +96,7 @@ function* countKeys(call: Call): Steps {
 }
 
 /** A node's own count would include the partitions that it follows. A scan can also do without a leader. */
-async function countByScan(call: Call): Promise<Render> {
+async function countByScan(call: Call): Promise<ReplyRenderer> {
   let count = 0;
   const counted = (): boolean => {
     count += 1;
@@ -120,17 +120,17 @@ const randomkey: Row = {
   since: '1.0.0',
   summary: 'Returns a random key from the database.',
   // Keys are not chosen with equal probability, because that would require a full scan.
-  ...deferred(async (call) => {
+  ...asyncCommand(async (call) => {
     const pick = new RandomPick(call);
     let failed = await eachKey(call, { from: pick.from }, pick.visit);
     if (pick.key === undefined) failed ??= await eachKey(call, {}, pick.visit);
     return failed ?? ((reply) => reply.value(pick.key ?? null));
   }),
-  ...wholeDatabase(function* (call): Steps {
+  ...wholeDatabaseCommand(function* (call): Steps {
     const pick = new RandomPick(call);
     const visit = ifVisible(call, pick.visit);
-    yield* transactionKeys(call).list({ from: pick.from, most: Infinity }, visit);
-    if (pick.key === undefined) yield* transactionKeys(call).list({ from: 0, most: Infinity }, visit);
+    yield* transactionKeys(call).list({ from: pick.from, maxKeys: Infinity }, visit);
+    if (pick.key === undefined) yield* transactionKeys(call).list({ from: 0, maxKeys: Infinity }, visit);
     call.reply.value(pick.key ?? null);
   }),
 };
@@ -141,7 +141,7 @@ class RandomPick {
   #passing: number;
 
   constructor({ server }: Call) {
-    this.from = Math.floor(server.random() * (LAST_POSITION + 1));
+    this.from = Math.floor(server.random() * (MAX_RING_POSITION + 1));
     this.#passing = Math.floor(server.random() * MAX_PASSED);
   }
 

@@ -7,7 +7,7 @@ import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
 import { parseInt64 } from '../values/int64.ts';
 import { readKey, stampOfKey } from '../key-access.ts';
-import type { Container } from '../table/row.ts';
+import type { ContainerRow } from '../table/row.ts';
 
 /** Redis calls a string up to this length `embstr`. */
 const MAX_EMBEDDED_BYTES = 44;
@@ -15,7 +15,7 @@ const MAX_EMBEDDED_BYTES = 44;
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
-export const object: Container = {
+export const object: ContainerRow = {
   name: 'object',
   since: '2.2.3',
   summary: 'Inspects how a value is stored.',

@@ -1,14 +1,14 @@
 /** Deletes the keys that FLUSHDB has found, by sending the deletes to the keys' leaders. */
 import { asciiBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { argsFrom } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { commandBody } from '../routing/body.ts';
+import { encodeForwarded } from '../routing/wire-format.ts';
 import { outcomeReply } from '../routing/outcome-reply.ts';
-import { isError, lineOf } from '../routing/reply-parts.ts';
+import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendAll } from '../routing/send.ts';
-import { unroutable } from '../routing/shared-arc.ts';
+import { unroutableError } from '../routing/shared-hash-range.ts';
 import { OK_REPLY } from '../table/row.ts';
 
 /** Maximum attempts per delete. Deletes are idempotent, so one with an unknown outcome is retried too. */
@@ -18,7 +18,7 @@ const MAX_TRIES = 5;
  * Deletes the keys by sending the deletes to their leaders. Resolves with an error reply if some keys might not have
  * been deleted.
  */
-export async function removeAtLeaders(
+export async function deleteViaLeaders(
   call: Call,
   ringHost: RingAccess,
   db: number,
@@ -27,15 +27,15 @@ export async function removeAtLeaders(
   await ringHost.leaders.pauseOf(db);
   const groups = new Map<number, Uint8Array[]>();
   for (const key of keys) {
-    const arc = ringHost.leaders.arcAt(db, positionOf(key, 0, key.length));
-    if (arc === undefined) return unroutable(ringHost.leaders, db);
-    const group = groups.get(arc);
-    if (group === undefined) groups.set(arc, [key]);
+    const rangeId = ringHost.leaders.rangeIdAt(db, ringPositionOf(key, 0, key.length));
+    if (rangeId === undefined) return unroutableError(ringHost.leaders, db);
+    const group = groups.get(rangeId);
+    if (group === undefined) groups.set(rangeId, [key]);
     else group.push(key);
   }
-  let left = [...groups].map(([arc, group]) => ({
-    arc,
-    body: commandBody(argsFrom(['UNLINK', ...group]), db, 2),
+  let left = [...groups].map(([rangeId, group]) => ({
+    rangeId,
+    body: encodeForwarded(argsFrom(['UNLINK', ...group]), db, 2),
   }));
   let problem: string | undefined;
   for (let tries = 0; tries < MAX_TRIES && left.length > 0; tries += 1) {
@@ -46,7 +46,7 @@ export async function removeAtLeaders(
       );
     });
     const failed = replies.find(isError);
-    problem = failed === undefined ? undefined : lineOf(failed);
+    problem = failed === undefined ? undefined : firstLineOf(failed);
     left = requests.filter((_, i) => isError(replies[i] as Uint8Array));
   }
   return problem;

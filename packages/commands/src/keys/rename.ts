@@ -1,17 +1,17 @@
 /** RENAME, RENAMENX, COPY and MOVE: atomically copy or move a value with its expiry. */
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
-import { positionOf, slotOf } from '@torc/base/position';
+import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { changeOwner, copyPages } from '@torc/collections/copy';
+import { changeOwnerKey, copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isWord, numbersAt, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, openAnyCollection } from '../collection-access.ts';
 import { lookUpKey, readKey, removeKey, writeKey } from '../key-access.ts';
-import { notify, notifyIfNew, reportsNewKeys } from '../pubsub/notify.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { notify, notifyIfNew, isNewKeyEventOn } from '../pubsub/notify.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { keyAt } from '../table/keys.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 
@@ -23,7 +23,7 @@ const rename: Row = {
   summary: 'Renames a key, overwriting the destination.',
   syntax: 'key newkey:key',
   replyIfChanged: OK_REPLY,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (!isSameKey(call, 1, 2)) yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
@@ -38,7 +38,7 @@ const renamenx: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'insert'], first: 2 }],
   summary: 'Renames a key if the destination does not exist.',
   replyIfChanged: ONE_REPLY,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (readKey(call, 2)) return reply.integer(0);
@@ -62,7 +62,7 @@ const copy: Row = {
     const asked = parse(call);
     return placesIn(call, 2, typeof asked === 'string' ? call.db : asked.db);
   },
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { reply } = call;
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
@@ -114,7 +114,7 @@ const move: Row = {
     const to = call.database(2);
     return placesIn(call, 1, typeof to === 'number' ? to : call.db);
   },
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { db, reply } = call;
     const to = call.database(2);
     if (typeof to === 'string') return reply.error(to);
@@ -140,7 +140,7 @@ function isSameKey({ args }: Call, a: number, b: number): boolean {
 function* copyKey(call: Call, from: Place, to: Place, removes: boolean): Steps {
   const { args, keyspace, next, view } = call;
   // As in Redis, the destination counts as a new key even if it replaces a value.
-  const isNew = reportsNewKeys(call) && readKey(call, to.arg, to.db);
+  const isNew = isNewKeyEventOn(call) && readKey(call, to.arg, to.db);
   const source = openAnyCollection(call, from.arg, from.db);
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs, type } = view;
@@ -150,7 +150,7 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): Steps {
     writeKey(call, to.arg, to.db);
   } else {
     call.node.engine.admit(false);
-    if (reportsNewKeys(call)) notifyIfNew(call, to.arg, to.db);
+    if (isNewKeyEventOn(call)) notifyIfNew(call, to.arg, to.db);
     const shape = { type: type as CollectionType, emptyHead: ByteRange.of(value), expiresAtMs };
     const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
     yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, shape));
@@ -171,8 +171,8 @@ function keepsPages(call: Call, source: Collection, from: Place, to: Place): boo
   const { identity } = source.head;
   if (identity === undefined || from.db !== to.db) return false;
   const key = argSpan(call, to.arg);
-  const isSameSlot = slotOf(identity.position) === slotOf(positionOf(key.bytes, key.start, key.end));
-  return (isSameSlot || call.node.member?.relocation.allowsOtherSlot(to.db) === true) && changeOwner(source, key);
+  const isSameSlot = slotOf(identity.position) === slotOf(ringPositionOf(key.bytes, key.start, key.end));
+  return (isSameSlot || call.node.member?.relocation.allowsOtherSlot(to.db) === true) && changeOwnerKey(source, key);
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */

@@ -12,7 +12,7 @@
  * Tokens wrap around. An old cursor can be mistaken for a newer one at the same position only after `TOKENS` more
  * tokens have been issued, or after `BOOTS` restarts. This limit is documented.
  */
-import type { ScanPlace } from '@torc/node/store/record-walk';
+import type { ScanResumePoint } from '@torc/node/store/record-walk';
 
 const TOKEN_BITS = 21;
 const TOKEN_RANGE: number = 2 ** TOKEN_BITS;
@@ -31,12 +31,12 @@ const BOOTS: number = 2 ** (TOKEN_BITS - COUNT_BITS);
  * Maximum number of stored SCAN resume points. `MAX_KEY_BYTES` limits the total size of their keys. The oldest resume
  * point is evicted first.
  */
-const MAX_PLACES = 16_384;
+const MAX_RESUME_POINTS = 16_384;
 const MAX_KEY_BYTES: number = 8 * 1024 * 1024;
 
 const POSITIONS: number = 2 ** 32;
 
-interface KeptPlace extends ScanPlace {
+interface ResumePoint extends ScanResumePoint {
   readonly db: number;
 }
 
@@ -48,9 +48,9 @@ export interface ScanStart {
 export class ScanCursors {
   readonly #bootBits: number;
   /** The stored SCAN resume points, oldest first. The map's key is the token that is embedded in the cursor. */
-  readonly #places = new Map<number, KeptPlace>();
+  readonly #resumePoints = new Map<number, ResumePoint>();
   #keyBytes = 0;
-  #given: number;
+  #tokenCounter: number;
 
   /**
    * `boot` is the node's boot number, which increases with every start. It is encoded in cursors to tell them from
@@ -58,7 +58,7 @@ export class ScanCursors {
    * leader and pass it to the next.
    */
   constructor(boot: number, actor = 1) {
-    this.#given = ((actor - 1) * ACTOR_STRIDE) % TOKENS;
+    this.#tokenCounter = ((actor - 1) * ACTOR_STRIDE) % TOKENS;
     this.#bootBits = (boot % BOOTS) * 2 ** COUNT_BITS;
   }
 
@@ -66,7 +66,7 @@ export class ScanCursors {
   start(db: number, cursor: number): ScanStart | undefined {
     const position = Math.floor(cursor / TOKEN_RANGE);
     if (position >= POSITIONS) return undefined;
-    const place = this.#places.get(cursor % TOKEN_RANGE);
+    const place = this.#resumePoints.get(cursor % TOKEN_RANGE);
     if (place === undefined || place.db !== db || place.position !== position) return { position };
     return { position, behind: place.key };
   }
@@ -85,23 +85,23 @@ export class ScanCursors {
    * Returns a SCAN cursor for a page that ended between two keys with the same ring position (hash). The last key does
    * not fit in the cursor, so it is stored here and the cursor refers to it.
    */
-  atPlace(db: number, { position, key }: ScanPlace): number {
-    this.#given = (this.#given % TOKENS) + 1;
-    const token = this.#bootBits + this.#given;
+  atPlace(db: number, { position, key }: ScanResumePoint): number {
+    this.#tokenCounter = (this.#tokenCounter % TOKENS) + 1;
+    const token = this.#bootBits + this.#tokenCounter;
     this.#drop(token);
-    this.#places.set(token, { db, position, key });
+    this.#resumePoints.set(token, { db, position, key });
     this.#keyBytes += key.length;
-    for (const [oldest] of this.#places) {
-      if (this.#places.size <= MAX_PLACES && this.#keyBytes <= MAX_KEY_BYTES) break;
+    for (const [oldest] of this.#resumePoints) {
+      if (this.#resumePoints.size <= MAX_RESUME_POINTS && this.#keyBytes <= MAX_KEY_BYTES) break;
       this.#drop(oldest);
     }
     return position * TOKEN_RANGE + token;
   }
 
   #drop(token: number): void {
-    const place = this.#places.get(token);
+    const place = this.#resumePoints.get(token);
     if (place === undefined) return;
-    this.#places.delete(token);
+    this.#resumePoints.delete(token);
     this.#keyBytes -= place.key.length;
   }
 }

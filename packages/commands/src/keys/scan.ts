@@ -1,18 +1,18 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
 import { Glob } from '@torc/base/glob';
 import { PAGE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
-import type { KeyVisit, KeyWalkEnd } from '@torc/node/store/key-walk';
+import type { KeyVisitor, NextPageStart } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { answerError, failure, type Render } from '../render.ts';
+import { renderError, renderRejection, type ReplyRenderer } from '../render.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { deferred, LAST_POSITION } from './walk.ts';
-import { transactionKeys, visibleKeys, wholeDatabase } from './whole-database.ts';
+import { asyncCommand, MAX_RING_POSITION } from './walk.ts';
+import { transactionKeys, visibleKeys, wholeDatabaseCommand } from './whole-database.ts';
 
-interface Asked {
+interface ScanOptions {
   readonly cursor: number;
   count: number;
   glob: Glob | undefined;
@@ -38,8 +38,8 @@ export const scan: Row = {
   since: '2.8.0',
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
-  ...deferred((call) => scanPage(call, false)),
-  ...wholeDatabase(scanInTransaction),
+  ...asyncCommand((call) => scanPage(call, false)),
+  ...wholeDatabaseCommand(scanInTransaction),
 };
 
 export const torcScan: Row = {
@@ -49,41 +49,41 @@ export const torcScan: Row = {
   tips: ['nondeterministic_output'],
   since: '0.2.0',
   summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
-  ...deferred((call) => scanPage(call, true)),
+  ...asyncCommand((call) => scanPage(call, true)),
 };
 
 /** An exact scan covers the whole ring, and returns no key twice. */
-async function scanPage(call: Call, isExact: boolean): Promise<Render> {
+async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   const asked = parse(call);
-  if (typeof asked === 'string') return answerError(asked);
+  if (typeof asked === 'string') return renderError(asked);
   // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
   if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
   const { db, ringHost } = call;
   if (ringHost === undefined) {
     const wouldRepeat = isExact && call.server.scanCursors.isForgotten(db, asked.cursor);
-    return wouldRepeat ? answerError(FORGOTTEN_CURSOR) : localPage(call, asked);
+    return wouldRepeat ? renderError(FORGOTTEN_CURSOR) : localPage(call, asked);
   }
   const scope = isExact ? undefined : ringHost.scanScope?.of(db);
   const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, call.session.readLevel, scope, asked.type);
-  if (scanned.outcome === 'rejected') return failure(scanned);
+  if (scanned.outcome === 'rejected') return renderRejection(scanned);
   const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
   return page(scanned.cursor, keys);
 }
 
-function page(cursor: number, keys: Uint8Array[]): Render {
+function page(cursor: number, keys: Uint8Array[]): ReplyRenderer {
   return (reply) => reply.value([String(cursor), keys]);
 }
 
-function isWanted({ glob, isVisible }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
+function isWanted({ glob, isVisible }: ScanOptions, bytes: Uint8Array, start: number, end: number): boolean {
   return (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false;
 }
 
-async function localPage(call: Call, asked: Asked): Promise<Render> {
+async function localPage(call: Call, asked: ScanOptions): Promise<ReplyRenderer> {
   const { db, node, server } = call;
   const keys: Uint8Array[] = [];
   const start = server.scanCursors.start(db, asked.cursor);
   if (start === undefined) return page(0, keys);
-  const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
+  const range = { from: start.position, to: MAX_RING_POSITION, afterKey: start.behind, maxKeys: asked.count };
   return page(cursorAfter(server, db, await node.keys(db, range, collector(asked, keys))), keys);
 }
 
@@ -94,13 +94,13 @@ function* scanInTransaction(call: Call): Steps {
   const start = Number.isSafeInteger(asked.cursor) ? server.scanCursors.start(db, asked.cursor) : undefined;
   if (start === undefined) return page(0, [])(reply);
   const keys: Uint8Array[] = [];
-  const range = { from: start.position, behind: start.behind, most: asked.count };
+  const range = { from: start.position, afterKey: start.behind, maxKeys: asked.count };
   const end = yield* transactionKeys(call).list(range, collector(asked, keys));
   page(cursorAfter(server, db, end), keys)(reply);
 }
 
 /** Returns a visitor that adds copies of the wanted keys to `keys`. */
-function collector(asked: Asked, keys: Uint8Array[]): KeyVisit {
+function collector(asked: ScanOptions, keys: Uint8Array[]): KeyVisitor {
   let foundBytes = 0;
   return ({ bytes, start, end }, type) => {
     if ((asked.type ?? type) !== type || !isWanted(asked, bytes, start, end)) return false;
@@ -110,17 +110,17 @@ function collector(asked: Asked, keys: Uint8Array[]): KeyVisit {
   };
 }
 
-function cursorAfter({ scanCursors }: Call['server'], db: number, end: KeyWalkEnd): number {
+function cursorAfter({ scanCursors }: Call['server'], db: number, end: NextPageStart): number {
   if (end === undefined) return 0;
   return 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
 }
 
 /** Parses the arguments. A string result is an error reply. */
-function parse(call: Call): Asked | string {
+function parse(call: Call): ScanOptions | string {
   const { args } = call;
   const cursor = cursorAt(call, 1);
   if (cursor === undefined) return 'ERR invalid cursor';
-  const asked: Asked = {
+  const asked: ScanOptions = {
     cursor,
     count: DEFAULT_COUNT,
     glob: undefined,

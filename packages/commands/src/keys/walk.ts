@@ -1,23 +1,28 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { firstCursor, type Rejected, type RingApi } from '@torc/node/admin/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, CommandServer } from '../call.ts';
-import { failure, type Render } from '../render.ts';
-import type { IsWanted } from '../ring-access.ts';
-import { keyScope } from '../routing/scan-scope.ts';
+import { renderRejection, type ReplyRenderer } from '../render.ts';
+import type { PositionFilter } from '../ring-access.ts';
+import { keyScopeFilter } from '../routing/scan-scope.ts';
 import type { Row } from '../table/row.ts';
 
-export const LAST_POSITION = 0xffff_ffff;
+export const MAX_RING_POSITION = 0xffff_ffff;
 
 /**
  * Builds the command table fields for a command that computes its reply asynchronously. The arguments are valid only
  * until the first `await` in `work`.
  */
-export function deferred<Server extends CommandServer = CommandServer>(
-  work: (call: Call<Server>) => Promise<Render>,
+export function asyncCommand<Server extends CommandServer = CommandServer>(
+  work: (call: Call<Server>) => Promise<ReplyRenderer>,
 ): Pick<Row<Server>, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
-  return { begin: work, run: ({ reply, result }) => (result as Render)(reply), onRing: work, comesAfterAll: true };
+  return {
+    begin: work,
+    run: ({ reply, result }) => (result as ReplyRenderer)(reply),
+    onRing: work,
+    comesAfterAll: true,
+  };
 }
 
 /**
@@ -30,20 +35,20 @@ export async function eachKey(
   { from = 0, to }: { readonly from?: number; readonly to?: number },
   visitor: KeyFilter,
   isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
-): Promise<Render | undefined> {
+): Promise<ReplyRenderer | undefined> {
   const { db, ringHost, node } = call;
   const visit: KeyFilter = isVisible === undefined ? visitor : (...key) => isVisible(...key) && visitor(...key);
   if (ringHost === undefined) {
-    await node.keys(db, { from, to: to ?? LAST_POSITION, most: Infinity }, (key) =>
+    await node.keys(db, { from, to: to ?? MAX_RING_POSITION, maxKeys: Infinity }, (key) =>
       visit(key.bytes, key.start, key.end),
     );
     return undefined;
   }
   const take = (keys: readonly Uint8Array[]): boolean =>
-    keys.some((key) => (to !== undefined && positionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
-  const isWanted = to === undefined ? keyScope(ringHost, db) : undefined;
-  const failed = await walkKeys(call, ringHost.ring, { db, from, isWanted, take });
-  return failed && failure(failed);
+    keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
+  const isWanted = to === undefined ? keyScopeFilter(ringHost, db) : undefined;
+  const failed = await scanRingKeys(call, ringHost.ring, { db, from, isWanted, take });
+  return failed && renderRejection(failed);
 }
 
 const PAGE_KEYS = 1024;
@@ -62,12 +67,12 @@ const ENDED: Rejected = {
   text: 'the connection is closing or the node is stopping',
 };
 
-export interface Walk {
+export interface RingScanOptions {
   readonly db: number;
   /** The ring position (key hash) at which the scan starts. Default: 0. */
   readonly from?: number;
   /** Selects the positions to scan. Default: all. */
-  readonly isWanted?: IsWanted | undefined;
+  readonly isWanted?: PositionFilter | undefined;
   /** Receives each page in order, and returns true to stop. */
   readonly take: (keys: readonly Uint8Array[]) => boolean | Promise<boolean>;
 }
@@ -75,10 +80,10 @@ export interface Walk {
 /**
  * Reads a ring's keys page by page. Stops early if the connection closes. Resolves with the error if the scan fails.
  */
-export async function walkKeys(
+export async function scanRingKeys(
   call: Call,
   ring: RingApi,
-  { db, from = 0, isWanted, take }: Walk,
+  { db, from = 0, isWanted, take }: RingScanOptions,
 ): Promise<Rejected | undefined> {
   const level = call.session.readLevel;
   const endMs = ring.monotonicMs() + MAX_WALK_MS;

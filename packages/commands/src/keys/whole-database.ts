@@ -10,14 +10,14 @@ import type { KeyFilter } from '../acl/rights.ts';
 import { argsFrom } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import type { Render } from '../render.ts';
+import type { ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { wholeDatabaseBody } from '../routing/body.ts';
-import { noteWholeDatabaseUse } from '../routing/multi-slot-use.ts';
+import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
+import { recordWholeDatabaseUse } from '../routing/multi-slot-use.ts';
 import { outcomeReply } from '../routing/outcome-reply.ts';
-import { isError, lineOf } from '../routing/reply-parts.ts';
+import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendAll } from '../routing/send.ts';
-import { hasOneLeader, isUnshardedDatabase, unroutable } from '../routing/shared-arc.ts';
+import { hasOneLeader, isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
 import { runSteps, type Steps } from '../slicing/sliced.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
 
@@ -27,25 +27,25 @@ const NO_NAME = new Uint8Array(0);
 const LEADER_CANNOT_RUN = /^(UNAVAILABLE|ERR malformed forwarded command)/;
 
 /** A key that stands for its whole database, so that the command is routed and waits like one with keys. */
-export function placeOf(db: number): EngineKey {
-  return new EngineKey().aim(db, NO_NAME, 0, 0);
+export function databaseRoutingKey(db: number): EngineKey {
+  return new EngineKey().pointAt(db, NO_NAME, 0, 0);
 }
 
 /**
  * Builds the fields of such a command. `steps` runs it inside a transaction or script, and elsewhere too unless the
  * command has a `begin`, which must resolve to its reply.
  */
-export function wholeDatabase(
+export function wholeDatabaseCommand(
   steps: (call: Call) => Steps,
 ): Pick<Row, 'coversDatabase' | 'isHintable' | 'places' | 'run'> {
   return {
     coversDatabase: true,
     isHintable: false,
-    places: ({ db }) => [placeOf(db)],
+    places: ({ db }) => [databaseRoutingKey(db)],
     run(call): void {
-      if (call.result !== undefined) return (call.result as Render)(call.reply);
-      requireWholeDatabase(call);
-      if (call.keyspace.isAtomic || call.session.isScript) noteWholeDatabaseUse(call);
+      if (call.result !== undefined) return (call.result as ReplyRenderer)(call.reply);
+      requireUnsharded(call);
+      if (call.keyspace.isAtomic || call.session.isScript) recordWholeDatabaseUse(call);
       runSteps(call, steps(call));
     },
   };
@@ -65,25 +65,25 @@ export function visibleKeys({ db, scriptContext, server, session }: Call): KeyFi
 }
 
 /** Aborts a forwarded command if its database has been sharded since it was sent. */
-export function requireWholeDatabase(call: Call): void {
+export function requireUnsharded(call: Call): void {
   const { db, ringHost } = call;
   if (ringHost !== undefined && !isUnshardedDatabase(call, db))
-    throw new CommandAborted(unroutable(ringHost.leaders, db));
+    throw new CommandAborted(unroutableError(ringHost.leaders, db));
 }
 
 /**
  * Runs DBSIZE or FLUSHDB at the leader of an unsharded database, and resolves to the reply. Resolves to `undefined` if
  * the caller must visit the keys instead, as it does in a sharded database, which can also work without a leader.
  */
-export function askLeader(
+export function runAtDatabaseLeader(
   call: Call,
   ringHost: RingAccess,
   db: number,
   name: 'DBSIZE' | 'FLUSHDB',
 ): Promise<Uint8Array | undefined> {
-  const arc = ringHost.leaders.arcAt(db, 0);
-  if (arc === undefined || !hasOneLeader(call, db)) return Promise.resolve(undefined);
-  const request = { arc, body: wholeDatabaseBody(argsFrom([name]), db) };
+  const rangeId = ringHost.leaders.rangeIdAt(db, 0);
+  if (rangeId === undefined || !hasOneLeader(call, db)) return Promise.resolve(undefined);
+  const request = { rangeId, body: encodeWholeDatabaseCall(argsFrom([name]), db) };
   return new Promise((resolve) => {
     sendAll(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) =>
       resolve(finalReply(outcome as RequestOutcome)),
@@ -96,5 +96,5 @@ function finalReply(outcome: RequestOutcome): Uint8Array | undefined {
   // Only FLUSHDB is logged, together with its last batch of deletes.
   if (outcome.outcome === 'done') return asciiBytes(OK_REPLY);
   const reply = outcomeReply(outcome);
-  return isError(reply) && LEADER_CANNOT_RUN.test(lineOf(reply)) ? undefined : reply;
+  return isError(reply) && LEADER_CANNOT_RUN.test(firstLineOf(reply)) ? undefined : reply;
 }

@@ -1,5 +1,5 @@
 /** LSET and LTRIM. */
-import { ELEMENTS, LIST_SHAPE, removeElements } from '@torc/collections/types/list';
+import { ELEMENTS_TREE, LIST_SHAPE, removeElements } from '@torc/collections/types/list';
 import { deleteIfEmpty, elementSpan, openCollection } from '../collection-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
@@ -41,7 +41,7 @@ const ltrim: Row = {
     const stop = integerAt(call, 3);
     const list = openCollection(call, 1, LIST_SHAPE);
     if (list === undefined) return call.reply.ok();
-    const length = list.tree(ELEMENTS).count;
+    const length = list.tree(ELEMENTS_TREE).count;
     const { first, count } = rangeOf(length, start, stop);
     removeElements(list, 'right', length - first - count);
     removeElements(list, 'left', first);

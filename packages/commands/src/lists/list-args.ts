@@ -6,7 +6,7 @@ import { CommandAborted } from '../errors.ts';
 import { clampToSafe } from '../values/int64.ts';
 
 /** The number of elements that a long command visits between two yields. */
-export const ELEMENTS_PER_STEP = 64;
+export const ELEMENTS_PER_YIELD = 64;
 
 /** Returns the nearest safe integer, which lies beyond every list if the argument does. */
 export function integerAt(call: Call, arg: number): number {
@@ -22,7 +22,7 @@ export function countAt(call: Call, arg: number, minimum: number, error: string)
   return clampToSafe(value);
 }
 
-export function endAt(call: Call, arg: number): ListEnd {
+export function listEndAt(call: Call, arg: number): ListEnd {
   if (call.isWord(arg, 'left')) return 'left';
   if (call.isWord(arg, 'right')) return 'right';
   throw new CommandAborted(SYNTAX_ERROR);

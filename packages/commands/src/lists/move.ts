@@ -1,12 +1,12 @@
 /** LMOVE and RPOPLPUSH, and their blocking forms. */
 import { LIST } from '@torc/base/record/value-type';
-import { ELEMENTS, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
-import { blocksOnSource } from '../blocking/blocking.ts';
-import { timeoutAt } from '../blocking/timeout.ts';
+import { ELEMENTS_TREE, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { blocksOnSource } from '../blocking-specs/standard-forms.ts';
+import { timeoutAt } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
 import { argSpan, notifyChange, openCollection, openOrCreate, replySpan } from '../collection-access.ts';
 import type { Row } from '../table/row.ts';
-import { endAt } from './list-args.ts';
+import { listEndAt } from './list-args.ts';
 import { finishPop } from './pop.ts';
 
 const [SOURCE, DESTINATION] = [1, 2];
@@ -16,7 +16,7 @@ function move(call: Call, from: ListEnd, to: ListEnd): void {
   if (source === undefined) return call.reply.null();
   const isRotation = argSpan(call, SOURCE).equals(argSpan(call, DESTINATION));
   const destination = isRotation ? source : openOrCreate(call, DESTINATION, LIST_SHAPE);
-  const elements = source.tree(ELEMENTS);
+  const elements = source.tree(ELEMENTS_TREE);
   const cursor = elements.cursor();
   cursor.seekRank(from === 'left' ? 0 : elements.count - 1);
   const element = cursor.value();
@@ -45,7 +45,7 @@ const lmove: Row = {
   since: '6.2.0',
   summary: 'Moves an element from an end of one list to an end of another, and returns it.',
   syntax: 'source:key destination:key <LEFT | RIGHT> <LEFT | RIGHT>',
-  run: (call) => move(call, endAt(call, 3), endAt(call, 4)),
+  run: (call) => move(call, listEndAt(call, 3), listEndAt(call, 4)),
 };
 
 const rpoplpush: Row = {
@@ -64,7 +64,7 @@ const blmove: Row = {
   summary: 'Like LMOVE, but waits until the source has an element.',
   syntax: 'source:key destination:key <LEFT | RIGHT> <LEFT | RIGHT> timeout:double',
   run(call): void {
-    const [from, to] = [endAt(call, 3), endAt(call, 4)];
+    const [from, to] = [listEndAt(call, 3), listEndAt(call, 4)];
     timeoutAt(call.args, 5);
     move(call, from, to);
   },

@@ -1,18 +1,18 @@
 /** LPOP, RPOP and LMPOP, and their blocking forms. */
 import { LIST } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { ELEMENTS, LIST_SHAPE, type ListEnd, removeElements } from '@torc/collections/types/list';
+import { ELEMENTS_TREE, LIST_SHAPE, type ListEnd, removeElements } from '@torc/collections/types/list';
 import { SYNTAX_ERROR } from '../args.ts';
-import { blocksOnCountedKeys, blocksOnKeys } from '../blocking/blocking.ts';
-import { timeoutAt } from '../blocking/timeout.ts';
+import { blocksOnNumKeys, blocksOnKeys } from '../blocking-specs/standard-forms.ts';
+import { timeoutAt } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, openCollection, replySpan } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { countAt, endAt } from './list-args.ts';
+import { countAt, listEndAt } from './list-args.ts';
 import { replyElements } from './read.ts';
 
 const TAKES = ['RW', 'access', 'delete'];
@@ -25,7 +25,7 @@ export function finishPop(call: Call, arg: number, list: Collection, end: ListEn
 }
 
 function popOne(call: Call, arg: number, list: Collection, end: ListEnd): void {
-  const elements = list.tree(ELEMENTS);
+  const elements = list.tree(ELEMENTS_TREE);
   const cursor = elements.cursor();
   cursor.seekRank(end === 'left' ? 0 : elements.count - 1);
   replySpan(call.reply, cursor.value());
@@ -33,7 +33,7 @@ function popOne(call: Call, arg: number, list: Collection, end: ListEnd): void {
 }
 
 function* popMany(call: Call, arg: number, list: Collection, end: ListEnd, maxCount: number): Steps {
-  const length = list.tree(ELEMENTS).count;
+  const length = list.tree(ELEMENTS_TREE).count;
   const count = Math.min(maxCount, length);
   yield* replyElements(call, list, end === 'left' ? 0 : length - 1, count, end === 'left');
   if (count > 0) finishPop(call, arg, list, end, count);
@@ -49,7 +49,7 @@ function popRow(name: string, end: ListEnd): Row {
     writes: true,
     flags: ['fast'],
     keySpecs: [{ flags: TAKES }],
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const { args, reply } = call;
       if (args.count > 3) return reply.error(wrongArity({ name }));
       const count = args.count === 3 ? countAt(call, 2, 0, 'ERR value is out of range, must be positive') : undefined;
@@ -72,12 +72,12 @@ function blockingPopRow(name: string, end: ListEnd): Row {
     flags: ['noscript', 'blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: blocksOnKeys(LIST),
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const { args, reply } = call;
       timeoutAt(args, args.count - 1);
-      const pace = new Pace();
+      const pace = new YieldPacer();
       for (let arg = 1; arg < args.count - 1; arg += 1) {
-        if (pace.endsStep(0)) yield;
+        if (pace.shouldYield(0)) yield;
         const list = openCollection(call, arg, LIST_SHAPE);
         if (list === undefined) continue;
         reply.array(2);
@@ -94,14 +94,14 @@ function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Step
   const { args, reply } = call;
   const endArg = numkeysAt + 1 + countAt(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
   if (endArg >= args.count) throw new CommandAborted(SYNTAX_ERROR);
-  const end = endAt(call, endArg);
+  const end = listEndAt(call, endArg);
   const hasCount = endArg + 2 < args.count && call.isWord(endArg + 1, 'count');
   const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
   if (args.count !== endArg + (hasCount ? 3 : 1)) throw new CommandAborted(SYNTAX_ERROR);
   if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
-    if (pace.endsStep(0)) yield;
+    if (pace.shouldYield(0)) yield;
     const list = openCollection(call, arg, LIST_SHAPE);
     if (list === undefined) continue;
     reply.array(2);
@@ -119,7 +119,7 @@ const lmpop: Row = {
   syntax: 'numkeys:integer key ... <LEFT | RIGHT> [COUNT count:integer]',
   writes: true,
   keySpecs: [{ flags: TAKES, countAt: 1 }],
-  ...sliced((call) => popFromFirst(call, 1)),
+  ...runsInSlices((call) => popFromFirst(call, 1)),
 };
 
 const blmpop: Row = {
@@ -131,8 +131,8 @@ const blmpop: Row = {
   writes: true,
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
-  blocking: blocksOnCountedKeys(LIST),
-  ...sliced((call) => popFromFirst(call, 2, 1)),
+  blocking: blocksOnNumKeys(LIST),
+  ...runsInSlices((call) => popFromFirst(call, 2, 1)),
 };
 
 export const POP_ROWS: readonly Row[] = [

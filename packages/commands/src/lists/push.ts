@@ -1,13 +1,13 @@
 /** LPUSH, RPUSH, LPUSHX and RPUSHX. */
 import type { Collection } from '@torc/collections/collection';
-import { ELEMENTS, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { ELEMENTS_TREE, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import { elementSpan, notifyChange, openCollection, openOrCreate } from '../collection-access.ts';
 import type { Row } from '../table/row.ts';
 
 function pushRow(name: string, since: string, end: ListEnd, creates: boolean): Row {
   const event = end === 'left' ? 'lpush' : 'rpush';
-  const pushes: Batches<Collection> = {
+  const pushes: ArgumentBatches<Collection> = {
     first: 2,
     width: 1,
     run(call, firstArg, endArg, list): number {
@@ -16,7 +16,7 @@ function pushRow(name: string, since: string, end: ListEnd, creates: boolean): R
     },
     finish(call, _, list): void {
       notifyChange(call, event, 1, list);
-      call.reply.integer(list.tree(ELEMENTS).count);
+      call.reply.integer(list.tree(ELEMENTS_TREE).count);
     },
   };
   return {

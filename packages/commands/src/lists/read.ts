@@ -1,17 +1,17 @@
 /** LLEN, LINDEX and LRANGE. */
 import type { Collection } from '@torc/collections/collection';
 import type { Cursor } from '@torc/collections/tree/cursor';
-import { ELEMENTS, LIST_SHAPE } from '@torc/collections/types/list';
+import { ELEMENTS_TREE, LIST_SHAPE } from '@torc/collections/types/list';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { lookUpCollection, replySpan } from '../collection-access.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { ELEMENTS_PER_STEP, integerAt } from './list-args.ts';
+import { ELEMENTS_PER_YIELD, integerAt } from './list-args.ts';
 
 /** Returns a cursor at an element, or `undefined` if there is none. A negative index counts from the right end. */
 export function cursorAt(list: Collection, index: number): Cursor | undefined {
-  const elements = list.tree(ELEMENTS);
+  const elements = list.tree(ELEMENTS_TREE);
   const rank = index < 0 ? elements.count + index : index;
   if (rank < 0 || rank >= elements.count) return undefined;
   const cursor = elements.cursor();
@@ -29,9 +29,9 @@ export function rangeOf(length: number, start: number, stop: number): { first: n
 /** Replies with an array of `count` elements, starting at rank `first`. */
 export function* replyElements(call: Call, list: Collection, first: number, count: number, isForward: boolean): Steps {
   call.reply.array(count);
-  const cursor = list.tree(ELEMENTS).cursor();
+  const cursor = list.tree(ELEMENTS_TREE).cursor();
   if (count > 0) cursor.seekRank(first);
-  for (let left = count; left > 0; left -= ELEMENTS_PER_STEP) {
+  for (let left = count; left > 0; left -= ELEMENTS_PER_YIELD) {
     if (left < count) yield;
     replyStep(call.reply, cursor, left, isForward);
   }
@@ -39,7 +39,7 @@ export function* replyElements(call: Call, list: Collection, first: number, coun
 
 /** Does not move beyond the last of the `left` elements, because that could read another page. */
 function replyStep(reply: ReplyBuffer, cursor: Cursor, left: number, isForward: boolean): void {
-  for (let done = 1; done <= ELEMENTS_PER_STEP; done += 1) {
+  for (let done = 1; done <= ELEMENTS_PER_YIELD; done += 1) {
     replySpan(reply, cursor.value());
     if (done === left) return;
     if (isForward) cursor.next();
@@ -54,7 +54,7 @@ const llen: Row = {
   syntax: 'key',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
-  run: (call) => call.reply.integer(lookUpCollection(call, 1, LIST_SHAPE)?.tree(ELEMENTS).count ?? 0),
+  run: (call) => call.reply.integer(lookUpCollection(call, 1, LIST_SHAPE)?.tree(ELEMENTS_TREE).count ?? 0),
 };
 
 const lindex: Row = {
@@ -81,12 +81,12 @@ const lrange: Row = {
   syntax: 'key start:integer stop:integer',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const start = integerAt(call, 2);
     const stop = integerAt(call, 3);
     const list = lookUpCollection(call, 1, LIST_SHAPE);
     if (list === undefined) return call.reply.array(0);
-    const { first, count } = rangeOf(list.tree(ELEMENTS).count, start, stop);
+    const { first, count } = rangeOf(list.tree(ELEMENTS_TREE).count, start, stop);
     yield* replyElements(call, list, first, count, true);
   }),
 };

@@ -1,14 +1,14 @@
 /** LPOS, LINSERT and LREM, which search a list for an element. The last two write only the leaves that change. */
 import type { Collection } from '@torc/collections/collection';
-import { EMPTY, type Span } from '@torc/collections/pages/span';
-import { ELEMENTS, LIST_SHAPE } from '@torc/collections/types/list';
+import { EMPTY_SPAN, type Span } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE, LIST_SHAPE } from '@torc/collections/types/list';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, elementSpan, lookUpCollection, openCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { countAt, integerAt } from './list-args.ts';
 
@@ -27,11 +27,11 @@ class Search {
   readonly #direction: 1 | -1;
   /** The number of elements that may still be compared. */
   #left: number;
-  readonly #pace = new Pace();
+  readonly #pace = new YieldPacer();
   #mustYield = false;
 
   constructor(list: Collection, element: Span, isForward: boolean, maxLength = Infinity) {
-    const length = list.tree(ELEMENTS).count;
+    const length = list.tree(ELEMENTS_TREE).count;
     this.#list = list;
     this.#element = element;
     this.#direction = isForward ? 1 : -1;
@@ -49,18 +49,18 @@ class Search {
   }
 
   removeMatch(): void {
-    this.#list.tree(ELEMENTS).removeRange(this.rank, 1);
+    this.#list.tree(ELEMENTS_TREE).removeRange(this.rank, 1);
     if (this.#direction === 1) this.rank -= 1;
   }
 
   #step(): boolean {
-    const cursor = this.#list.tree(ELEMENTS).cursor();
+    const cursor = this.#list.tree(ELEMENTS_TREE).cursor();
     cursor.seekRank(this.rank + this.#direction);
     for (;;) {
       this.rank += this.#direction;
       this.#left -= 1;
       const element = cursor.value();
-      this.#mustYield = this.#pace.endsStep(element.length);
+      this.#mustYield = this.#pace.shouldYield(element.length);
       if (element.equals(this.#element)) return true;
       if (this.#left === 0 || this.#mustYield) return false;
       if (this.#direction === 1) cursor.next();
@@ -96,7 +96,7 @@ const lpos: Row = {
   syntax: 'key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { reply } = call;
     const { rank, count, maxLength } = positionOptions(call);
     const list = lookUpCollection(call, 1, LIST_SHAPE);
@@ -111,10 +111,10 @@ const lpos: Row = {
     }
     if (count === undefined) return reply.value(found[0] ?? null);
     reply.array(found.length);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (const index of found) {
       reply.integer(index);
-      if (pace.endsStep(0)) yield;
+      if (pace.shouldYield(0)) yield;
     }
   }),
 };
@@ -128,15 +128,15 @@ const linsert: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'insert'] }],
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const isAfter = call.isWord(2, 'after');
     if (!isAfter && !call.isWord(2, 'before')) return call.reply.error(SYNTAX_ERROR);
     const list = openCollection(call, 1, LIST_SHAPE);
     if (list === undefined) return call.reply.integer(0);
     const search = new Search(list, argSpan(call, 3), true);
     if (!(yield* search.next())) return call.reply.integer(-1);
-    const elements = list.tree(ELEMENTS);
-    elements.insertAt(search.rank + Number(isAfter), EMPTY, elementSpan(call, 4));
+    const elements = list.tree(ELEMENTS_TREE);
+    elements.insertAt(search.rank + Number(isAfter), EMPTY_SPAN, elementSpan(call, 4));
     notify(call, 'linsert', 1);
     call.reply.integer(elements.count);
   }),
@@ -150,7 +150,7 @@ const lrem: Row = {
   syntax: 'key count:integer element',
   writes: true,
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const count = integerAt(call, 2);
     const list = openCollection(call, 1, LIST_SHAPE);
     if (list === undefined) return call.reply.integer(0);

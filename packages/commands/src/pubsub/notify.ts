@@ -1,5 +1,5 @@
 /** Reports a command's changes as keyspace notifications. */
-import { eventMessages, type KeyEvent, NEW_KEYS } from '@torc/node/pubsub/keyspace-events';
+import { eventMessages, type KeyEvent, NEW_KEY_EVENT_FLAG } from '@torc/node/pubsub/keyspace-events';
 import { ReadView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 
@@ -18,8 +18,8 @@ export function notifySet(call: Call, arg: number, expiresAtMs = 0): void {
 }
 
 /** Whether the event `new` is enabled. */
-export function reportsNewKeys({ node }: Call): boolean {
-  return (node.broker.eventClasses & NEW_KEYS) !== 0;
+export function isNewKeyEventOn({ node }: Call): boolean {
+  return (node.broker.eventClasses & NEW_KEY_EVENT_FLAG) !== 0;
 }
 
 /** Reports the event `new` if the key has no value. Call it just before a value is written. It keeps `call.view`. */

@@ -11,18 +11,18 @@
  */
 import { Refusal } from '@torc/base/errors';
 import { type Broker, MAX_HELD_EVENT_BYTES } from '@torc/node/pubsub/broker';
-import { heldBytesOf, type Message } from '@torc/node/pubsub/message';
+import { memoryBytesOf, type Message } from '@torc/node/pubsub/message';
 
 /** Limit on the messages of one command or transaction. Published in `docs/reference/limits.md`. */
 const MAX_MESSAGE_BYTES = 20 * 1024 * 1024;
 
-export interface SentMessage extends Message {
+export interface PublishedMessage extends Message {
   /** The index, within its transaction, of the command that published the message; 0 outside a transaction. */
   readonly step: number;
 }
 
 interface Entry {
-  readonly message: SentMessage;
+  readonly message: PublishedMessage;
   readonly isEvent: boolean;
 }
 
@@ -40,7 +40,7 @@ export class Outbox {
 
   /** Adds a message. Throws a `Refusal` if the command has published too much. */
   publish(message: Message): void {
-    this.#requireRoom(heldBytesOf(message));
+    this.#requireRoom(memoryBytesOf(message));
     this.#add(message, false);
   }
 
@@ -68,8 +68,8 @@ export class Outbox {
   truncate(size: number): void {
     if (size >= this.size) return;
     for (const { message, isEvent } of this.#entries.splice(size)) {
-      if (isEvent) this.#eventBytes -= heldBytesOf(message);
-      else this.messageBytes -= heldBytesOf(message);
+      if (isEvent) this.#eventBytes -= memoryBytesOf(message);
+      else this.messageBytes -= memoryBytesOf(message);
     }
     if (this.#eventBytes === 0) this.#droppedEvents = 0;
     this.size = size;
@@ -87,7 +87,7 @@ export class Outbox {
   }
 
   /** Empties the outbox, and returns its messages. Call it after `execute`. */
-  take(): SentMessage[] {
+  take(): PublishedMessage[] {
     const messages = this.#entries.filter(({ isEvent }) => !isEvent).map(({ message }) => message);
     this.truncate(0);
     return messages;
@@ -106,7 +106,7 @@ export class Outbox {
     }
     const { kind, channel, payload } = message;
     this.size = this.#entries.push({ message: { kind, channel, payload, step }, isEvent });
-    if (isEvent) this.#eventBytes += heldBytesOf(message);
-    else this.messageBytes += heldBytesOf(message);
+    if (isEvent) this.#eventBytes += memoryBytesOf(message);
+    else this.messageBytes += memoryBytesOf(message);
   }
 }

@@ -6,13 +6,13 @@ import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { badSubcommand } from '../errors.ts';
-import { answerError, holding, type Render } from '../render.ts';
-import type { Container, Subcommand } from '../table/row.ts';
+import { renderError, withHeldBytes, type ReplyRenderer } from '../render.ts';
+import type { ContainerRow, Subcommand } from '../table/row.ts';
 
 /** The total number of subscribers of each topic that has any. */
 type Totals = ReadonlyMap<string, number>;
 
-export const pubsub: Container = {
+export const pubsub: ContainerRow = {
   name: 'pubsub',
   since: '2.8.0',
   summary: 'Reports the subscriptions of all nodes.',
@@ -73,11 +73,11 @@ function reporting(
   parse: (call: Call) => TopicQuery | string,
   format: (totals: Totals, query: TopicQuery) => ReplyValue,
 ): Code {
-  const render = (query: TopicQuery, counts: readonly TopicCount[]): Render => {
+  const render = (query: TopicQuery, counts: readonly TopicCount[]): ReplyRenderer => {
     const totals = new Map<string, number>();
     for (const { name, count } of counts) totals.set(name, (totals.get(name) ?? 0) + count);
     const nameBytes = [...(query.names ?? totals.keys())].reduce((sum, { length }) => sum + length, 0);
-    return holding(nameBytes, (reply) => reply.value(format(totals, query)));
+    return withHeldBytes(nameBytes, (reply) => reply.value(format(totals, query)));
   };
   return {
     run(call): void {
@@ -85,10 +85,10 @@ function reporting(
       if (typeof query === 'string') call.reply.error(query);
       else render(query, call.node.broker.subscriptions.list(query))(call.reply);
     },
-    async onRing(call, _ring, { keyScope }): Promise<Render> {
+    async onRing(call, _ring, { keyScope }): Promise<ReplyRenderer> {
       const { refusal, ring, subscriptions } = call.node.broker;
       const query = refusal === undefined ? parse(call) : `ERR ${refusal}`;
-      if (typeof query === 'string') return answerError(query);
+      if (typeof query === 'string') return renderError(query);
       const own = subscriptions.list(query);
       return render(query, keyScope === 'node' || ring === undefined ? own : own.concat(await ring.ask(query)));
     },

@@ -1,46 +1,46 @@
 /** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
 import { CodecError } from '@torc/base/errors';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import { isUnsharded, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Caller, Command, Forwarder, ReplySink } from '../command.ts';
+import type { CallerSnapshot, Command, ForwardingContext, ReplySink } from '../command.ts';
 import { failureText } from '../errors.ts';
-import { answerError, holding, publishing, type Render, thrown } from '../render.ts';
+import { renderError, withHeldBytes, withMessages, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { onlyKeyArgument } from '../table/keys.ts';
-import { argsOf, commandBody, hasMessages, replyOf, tookUsOf } from './body.ts';
+import { decodeArgs, encodeForwarded, hasMessages, replyOf, durationUsOf } from './wire-format.ts';
 import { commandLevel } from './levels.ts';
-import { CROSS_SLOT, problemReply, SharedArc, unroutable } from './shared-arc.ts';
+import { CROSS_SLOT, routingErrorReply, SharedHashRange, unroutableError } from './shared-hash-range.ts';
 import { commandReply, outcomeMessages } from './outcome-reply.ts';
-import { readMany } from './read-many.ts';
-import { runOnValues } from './read-values.ts';
-import { isError } from './reply-parts.ts';
-import { noteWrite, sendAll } from './send.ts';
-import { joinReplies, type Part, partsOf } from './split.ts';
+import { readAcrossPartitions } from './cross-partition-mget.ts';
+import { runOnFetchedValues } from './fetched-values.ts';
+import { isError } from './reply-parsing.ts';
+import { recordWriteForWait, sendAll } from './send.ts';
+import { joinReplies, type CommandPart, splitByPartition } from './split.ts';
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
 export type Redirect = (command: Command) => string | undefined;
 
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedCall extends RoutedRequest implements Caller {
+class ForwardedCall extends RoutedRequest implements CallerSnapshot {
   readonly #call: Call;
   readonly #command: Command;
   readonly #sink: ReplySink;
 
-  constructor(call: Call, command: Command, arc: number, deadlineMs: number, sink: ReplySink, level?: Level) {
-    const body = commandBody(call.args, call.db, call.reply.protocol);
-    super({ arc, body, writes: command.writes, level: level ?? commandLevel(call, command) }, deadlineMs);
+  constructor(call: Call, command: Command, rangeId: number, deadlineMs: number, sink: ReplySink, level?: Level) {
+    const body = encodeForwarded(call.args, call.db, call.reply.protocol);
+    super({ rangeId, body, writes: command.writes, level: level ?? commandLevel(call, command) }, deadlineMs);
     this.#call = call;
     this.#command = command;
     this.#sink = sink;
   }
 
   get args(): CommandArgs {
-    return argsOf(this.body);
+    return decodeArgs(this.body);
   }
 
   get session(): Session {
@@ -49,9 +49,9 @@ class ForwardedCall extends RoutedRequest implements Caller {
 
   onEnd(outcome: RequestOutcome): void {
     const command = this.#command;
-    if (this.writes) noteWrite(this.#call.session, this.arc, outcome);
+    if (this.writes) recordWriteForWait(this.#call.session, this.rangeId, outcome);
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasMessages(outcome.reply)) {
-      this.#sink.settle(replyOf(outcome.reply), tookUsOf(outcome.reply), this);
+      this.#sink.settle(replyOf(outcome.reply), durationUsOf(outcome.reply), this);
     } else settleWith(this.#call, command, this, this.#sink, commandReply(command, this, outcome), [outcome]);
   }
 }
@@ -63,52 +63,55 @@ export function forward(
   sink: ReplySink,
   redirect?: Redirect,
 ): void {
-  const arc = command.forward === undefined ? arcOfOnlyKey(call, ringHost, command) : undefined;
-  if (arc === undefined) forwardSeveral(call, ringHost, command, sink, redirect);
-  else forwardWhole(call, ringHost, command, arc, sink, redirect);
+  const rangeId = command.forward === undefined ? rangeIdOfOnlyKey(call, ringHost, command) : undefined;
+  if (rangeId === undefined) forwardSeveral(call, ringHost, command, sink, redirect);
+  else forwardWhole(call, ringHost, command, rangeId, sink, redirect);
 }
 
 /** Returns the hash range to which a command will be forwarded as one request, or `undefined` if it will not be. */
-export function arcOfWhole(call: Call, { leaders }: RingAccess, command: Command): number | undefined {
+export function singleRangeIdOf(call: Call, { leaders }: RingAccess, command: Command): number | undefined {
   if (command.forward !== undefined && command.script === undefined) return undefined;
-  const whole = leaders.arcAt(call.db, 0);
+  const whole = leaders.rangeIdAt(call.db, 0);
   if (whole === undefined || (isUnsharded(whole) && command.places === undefined)) return whole;
-  const place = new SharedArc(leaders);
-  place.takeKeys(call, command);
-  return place.problem === undefined ? place.arc : undefined;
+  const place = new SharedHashRange(leaders);
+  place.addKeys(call, command);
+  return place.problem === undefined ? place.rangeId : undefined;
 }
 
 /** Forwards a command without keys to the leader of a ring position. It is never redirected. */
 export function forwardToPosition(
   call: Call,
   { leaders, ring }: RingAccess,
-  { command, sink }: Forwarder,
+  { command, sink }: ForwardingContext,
   { bucket, position }: EngineKey,
   level: Level,
 ): void {
-  const arc = leaders.arcAt(bucket, position);
-  if (arc === undefined) return sink.settle(answerError(unroutable(leaders, bucket)), 0, callerOf(call));
-  leaders.run(new ForwardedCall(call, command, arc, ring.monotonicMs() + ring.options.deadlineMs, sink, level));
+  const rangeId = leaders.rangeIdAt(bucket, position);
+  if (rangeId === undefined) return sink.settle(renderError(unroutableError(leaders, bucket)), 0, snapshotCaller(call));
+  leaders.run(new ForwardedCall(call, command, rangeId, ring.monotonicMs() + ring.options.deadlineMs, sink, level));
 }
 
-function arcOfOnlyKey({ args, db, keyspace }: Call, { leaders }: RingAccess, command: Command): number | undefined {
+function rangeIdOfOnlyKey({ args, db, keyspace }: Call, { leaders }: RingAccess, command: Command): number | undefined {
   const arg = onlyKeyArgument(command, args);
   if (arg === 0) return undefined;
-  return leaders.arcAt(db, keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+  return leaders.rangeIdAt(
+    db,
+    keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number),
+  );
 }
 
 function forwardWhole(
   call: Call,
   { leaders, ring }: RingAccess,
   command: Command,
-  arc: number,
+  rangeId: number,
   sink: ReplySink,
   redirect: Redirect | undefined,
 ): void {
   const moved = redirect?.(command);
-  if (moved !== undefined) return sink.settle(answerError(moved), 0, callerOf(call));
+  if (moved !== undefined) return sink.settle(renderError(moved), 0, snapshotCaller(call));
   const deadlineMs = call.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
-  const request = new ForwardedCall(call, command, arc, deadlineMs, sink);
+  const request = new ForwardedCall(call, command, rangeId, deadlineMs, sink);
   sink.order?.(request);
   leaders.run(request);
 }
@@ -122,20 +125,20 @@ function forwardSeveral(
 ): void {
   try {
     if (command.forward !== undefined) return command.forward(call, ringHost, { command, sink, redirect });
-    const caller = callerOf(call);
-    const settle = (render: Render, tookUs = 0): void => sink.settle(render, tookUs, caller);
-    const parts = partsOf(call, command, ringHost.leaders);
+    const caller = snapshotCaller(call);
+    const settle = (render: ReplyRenderer, tookUs = 0): void => sink.settle(render, tookUs, caller);
+    const parts = splitByPartition(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
       const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
-      if (readsValues) return runOnValues(call, ringHost, command, settle);
-      return settle(answerError(problemReply(parts, call.db)));
+      if (readsValues) return runOnFetchedValues(call, ringHost, command, settle);
+      return settle(renderError(routingErrorReply(parts, call.db)));
     }
     const [only] = parts;
-    if (only !== undefined && parts.length === 1) forwardWhole(call, ringHost, command, only.arc, sink, redirect);
+    if (only !== undefined && parts.length === 1) forwardWhole(call, ringHost, command, only.rangeId, sink, redirect);
     else forwardParts(call, ringHost, command, parts, caller, sink);
   } catch (error) {
     if (!(error instanceof CodecError) && failureText(error) === undefined) throw error;
-    sink.settle(thrown(error), 0, callerOf(call));
+    sink.settle(renderException(error), 0, snapshotCaller(call));
   }
 }
 
@@ -147,46 +150,50 @@ function forwardParts(
   call: Call,
   ringHost: RingAccess,
   command: Command,
-  parts: readonly Part[],
-  caller: Caller,
+  parts: readonly CommandPart[],
+  caller: CallerSnapshot,
   sink: ReplySink,
 ): void {
   if (command.isRead && command.acrossSlots === 'list') {
-    const read = readMany(call, caller.args, ringHost, parts);
+    const read = readAcrossPartitions(call, caller.args, ringHost, parts);
     const settled = read.then(([values, last]) => settleWith(call, command, caller, sink, values, last));
-    void runAside(call.server.clock, settled);
+    void runInBackground(call.server.clock, settled);
     return;
   }
   const { args, db, reply } = call;
-  const requests = parts.map(({ arc, picks }) => ({ arc, body: commandBody(args, db, reply.protocol, picks) }));
+  const requests = parts.map(({ rangeId, picks }) => ({
+    rangeId,
+    body: encodeForwarded(args, db, reply.protocol, picks),
+  }));
   sendAll(call, ringHost, requests, command, (outcomes) => {
     const replies = outcomes.map((outcome, i) =>
       outcome.outcome === 'answered'
         ? replyOf(outcome.reply).view()
-        : commandReply(command, { args: argsOf(requests[i]?.body as Uint8Array) }, outcome),
+        : commandReply(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
     );
     settleWith(call, command, caller, sink, joinReplies(command, caller.args, parts, replies), outcomes);
   });
 }
 
-export function callerOf({ args, session }: Call): Caller {
+export function snapshotCaller({ args, session }: Call): CallerSnapshot {
   return { args: copyArgs(args), session };
 }
 
 function settleWith(
   call: Call,
   command: Command,
-  caller: Caller,
+  caller: CallerSnapshot,
   sink: ReplySink,
   reply: Uint8Array,
   outcomes: readonly RequestOutcome[],
 ): void {
-  const render = command.onLeaderReply?.(call, caller.args, reply) ?? holding(reply.length, (into) => into.raw(reply));
+  const render =
+    command.onLeaderReply?.(call, caller.args, reply) ?? withHeldBytes(reply.length, (into) => into.raw(reply));
   let tookUs = 0;
   for (const one of outcomes) {
-    if (one.outcome === 'answered') tookUs = Math.max(tookUs, tookUsOf(one.reply));
+    if (one.outcome === 'answered') tookUs = Math.max(tookUs, durationUsOf(one.reply));
     else if (one.outcome !== 'done') render.hasFailed = true;
     else if (!isError(reply)) call.node.probe.reached('reply reconstructed');
   }
-  sink.settle(publishing(render, caller.session.outbox, outcomes.flatMap(outcomeMessages)), tookUs, caller);
+  sink.settle(withMessages(render, caller.session.outbox, outcomes.flatMap(outcomeMessages)), tookUs, caller);
 }

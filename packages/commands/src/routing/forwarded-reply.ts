@@ -3,11 +3,11 @@ import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 
 export const MAX_FORWARDED_REPLY_BYTES: number = 22 * 1024 * 1024;
-export const TOO_LONG: string = `the reply exceeds the limit of ${MAX_FORWARDED_REPLY_BYTES} bytes: request less data at once`;
+export const REPLY_TOO_LONG: string = `the reply exceeds the limit of ${MAX_FORWARDED_REPLY_BYTES} bytes: request less data at once`;
 
 /** Call it before a command's writes are applied, so that a pop never removes elements that it cannot deliver. */
-export function requireDeliverable({ isForwarded, reply, session }: Call): void {
+export function requireForwardableReply({ isForwarded, reply, session }: Call): void {
   if (isForwarded && reply.end + session.outbox.messageBytes > MAX_FORWARDED_REPLY_BYTES) {
-    throw new CommandAborted(`ERR ${TOO_LONG}`);
+    throw new CommandAborted(`ERR ${REPLY_TOO_LONG}`);
   }
 }

@@ -4,28 +4,36 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import type { Interest } from '@torc/node/blocking/waiters';
-import type { CommandResult, CommandRunner, LeaderApi } from '@torc/node/request';
+import type { WaitCondition } from '@torc/node/blocking/waiters';
+import type { CommandResult, CommandRunner, RouterApi } from '@torc/node/request';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import type { EngineKey } from '@torc/storage/key';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { interestOf, isBlocking } from '../blocking/interest.ts';
+import { waitConditionOf, isBlocking } from '../blocking-specs/wait-condition.ts';
 import { Call, type CommandServer } from '../call.ts';
-import type { Command, Prepared } from '../command.ts';
+import type { Command, Preparation } from '../command.ts';
 import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { loadKeys } from '../load-keys.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
-import { commandKeys, leadingKeys } from '../table/keys.ts';
+import { commandKeys, firstKeysOf } from '../table/keys.ts';
 import { Transaction } from '../transaction.ts';
-import { MAX_FORWARDED_REPLY_BYTES, TOO_LONG } from './forwarded-reply.ts';
-import { BodyArgs, BodyReader, FIRST_TAKE, resultOf, resultWith, TRANSACTION, WOKEN_TAKE } from './body.ts';
-import { appendResolved } from './empty-take.ts';
-import { Resend } from './script-context.ts';
-import { unroutable } from './shared-arc.ts';
+import { MAX_FORWARDED_REPLY_BYTES, REPLY_TOO_LONG } from './forwarded-reply.ts';
+import {
+  DecodedArgs,
+  ForwardedCommandReader,
+  FIRST_ATTEMPT_KIND,
+  encodeResult,
+  encodeResultWithMessages,
+  TRANSACTION_KIND,
+  WOKEN_ATTEMPT_KIND,
+} from './wire-format.ts';
+import { appendResolvedArgs } from './empty-attempt.ts';
+import { ResendRequest } from './script-context.ts';
+import { unroutableError } from './shared-hash-range.ts';
 
 /** A reply buffer that has grown beyond this size is released. */
 const KEEP_BYTES: number = 256 * 1024;
@@ -36,12 +44,12 @@ const MAX_PRELOADED_KEYS = 16;
 export class ForwardedRunner implements CommandRunner {
   readonly #server: CommandServer;
   readonly #table: CommandTable;
-  readonly #args = new BodyArgs();
+  readonly #args = new DecodedArgs();
   /**
    * The results of finished disk loads, keyed by the encoded command that needed them. A command that must load keys
    * from disk is run a second time when the load finishes, and finds the result here.
    */
-  readonly #prepared = new WeakMap<Uint8Array, Prepared>();
+  readonly #prepared = new WeakMap<Uint8Array, Preparation>();
   readonly #skipsLayoutCheck: boolean;
   readonly #dropsLongReplies: boolean;
   /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
@@ -63,8 +71,8 @@ export class ForwardedRunner implements CommandRunner {
   preload(body: Uint8Array): void {
     const command = this.#decode(body);
     if (command === undefined) return;
-    const keys = leadingKeys(command, this.#call, MAX_PRELOADED_KEYS);
-    void runAside(
+    const keys = firstKeysOf(command, this.#call, MAX_PRELOADED_KEYS);
+    void runInBackground(
       this.#server.clock,
       loadKeys(this.#call, [], () => keys).then(() => {}),
     );
@@ -79,10 +87,10 @@ export class ForwardedRunner implements CommandRunner {
     return this.#decode(body)?.isHintable(this.#args) === true;
   }
 
-  interestOf(body: Uint8Array): Interest {
+  interestOf(body: Uint8Array): WaitCondition {
     // The arguments are kept, and `body` is a part of a larger message.
-    const reader = new BodyReader(body.slice());
-    const args = new BodyArgs();
+    const reader = new ForwardedCommandReader(body.slice());
+    const args = new DecodedArgs();
     const call = new Call(this.#server, this.#waitersSession, args);
     call.db = reader.varint();
     reader.args(args);
@@ -90,7 +98,7 @@ export class ForwardedRunner implements CommandRunner {
     if (command === undefined || !isBlocking(command) || !arityFits(command, args.count)) {
       throw new CodecError('a waiter must have a blocking command');
     }
-    return interestOf(call, command);
+    return waitConditionOf(call, command);
   }
 
   manageScripts(action: ScriptAction, source: Uint8Array): boolean {
@@ -118,7 +126,7 @@ export class ForwardedRunner implements CommandRunner {
     if (prepared !== undefined) this.#prepared.delete(body);
     const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
     if (waiting !== undefined) return this.#remember(body, waiting);
-    if (isAdmitted && this.#kind === FIRST_TAKE) appendResolved(call, command);
+    if (isAdmitted && this.#kind === FIRST_ATTEMPT_KIND) appendResolvedArgs(call, command);
     const { outbox } = call.session;
     const ranScript = call.scriptContext !== undefined;
     const wantsResend = ranScript && writeResend(call, command);
@@ -127,17 +135,17 @@ export class ForwardedRunner implements CommandRunner {
       // Replace the oversized reply with an error. A single command that writes has checked its reply already, so a
       // plain error is correct. A transaction or script may have written, so its error must say that it ran.
       const ran = command?.runsQueue === true ? 'transaction' : ranScript && 'script';
-      reply.error(ran === false ? `ERR ${TOO_LONG}` : `UNKNOWN the ${ran} ran, but ${TOO_LONG}`);
+      reply.error(ran === false ? `ERR ${REPLY_TOO_LONG}` : `UNKNOWN the ${ran} ran, but ${REPLY_TOO_LONG}`);
     }
     const published = outbox.size > 0;
     const endedMs = clock.monotonicMs();
     const tookUs = Math.max(0, Math.round((endedMs - beganMs) * 1000));
     if (reply.bytes.length > KEEP_BYTES) this.#call = this.#newCall();
     return {
-      reply: published ? resultWith(reply, tookUs, outbox.take()) : resultOf(reply, tookUs),
+      reply: published ? encodeResultWithMessages(reply, tookUs, outbox.take()) : encodeResult(reply, tookUs),
       endedMs,
       pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
-      isForeseen: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
+      isReplyDerivable: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
       ranScript,
       wantsResend,
       keepsLongReply: ranScript || (this.#opensCollections && !this.#dropsLongReplies),
@@ -154,11 +162,11 @@ export class ForwardedRunner implements CommandRunner {
     const leaders = this.#server.ringHost?.leaders;
     if (leaders === undefined || this.#skipsLayoutCheck) return true;
     const db = misroutedDatabase(call, command, leaders, partition);
-    if (db !== undefined) call.reply.error(unroutable(leaders, db));
+    if (db !== undefined) call.reply.error(unroutableError(leaders, db));
     return db === undefined;
   }
 
-  async #remember(body: Uint8Array, waiting: Promise<Prepared>): Promise<void> {
+  async #remember(body: Uint8Array, waiting: Promise<Preparation>): Promise<void> {
     this.#prepared.set(body, await waiting);
   }
 
@@ -171,13 +179,13 @@ export class ForwardedRunner implements CommandRunner {
     call.begin();
     this.#opensCollections = false;
     try {
-      const reader = new BodyReader(body);
+      const reader = new ForwardedCommandReader(body);
       call.reply.protocol = reader.protocol;
       call.scriptContext = reader.context;
-      call.isWoken = reader.kind === WOKEN_TAKE;
+      call.isWoken = reader.kind === WOKEN_ATTEMPT_KIND;
       this.#kind = reader.kind;
-      if (reader.kind === TRANSACTION) return this.#decodeTransaction(reader);
-      if (reader.kind > WOKEN_TAKE) throw new CodecError('unknown kind of command');
+      if (reader.kind === TRANSACTION_KIND) return this.#decodeTransaction(reader);
+      if (reader.kind > WOKEN_ATTEMPT_KIND) throw new CodecError('unknown kind of command');
       call.db = reader.varint();
       reader.args(this.#args);
     } catch (error) {
@@ -195,7 +203,7 @@ export class ForwardedRunner implements CommandRunner {
   }
 
   /** Rebuilds the client's transaction, and returns EXEC. */
-  #decodeTransaction(reader: BodyReader): Command | undefined {
+  #decodeTransaction(reader: ForwardedCommandReader): Command | undefined {
     const transaction = new Transaction<Command>();
     transaction.isOpen = true;
     for (let left = reader.varint(); left > 0; left -= 1) transaction.watch(reader.watched());
@@ -207,7 +215,7 @@ export class ForwardedRunner implements CommandRunner {
       transaction.enqueue(command, this.#args, db);
     }
     this.#call.session.transaction = transaction;
-    return this.#table.named('exec');
+    return this.#table.findByName('exec');
   }
 
   #newCall(): Call {
@@ -219,14 +227,14 @@ export class ForwardedRunner implements CommandRunner {
 
 /** If a script asks to be sent again, replaces its error reply with that request, and returns true. */
 function writeResend({ failure, reply }: Call, command: Command | undefined): boolean {
-  if (!(failure instanceof Resend) || command?.script === undefined) return false;
+  if (!(failure instanceof ResendRequest) || command?.script === undefined) return false;
   reply.end = 0;
   reply.raw(asciiBytes(failure.message));
   return true;
 }
 
 /** Returns a database of the command's keys that the partition does not admit, if there is one. */
-function misroutedDatabase(call: Call, { places }: Command, leaders: LeaderApi, partition: number): number | undefined {
+function misroutedDatabase(call: Call, { places }: Command, leaders: RouterApi, partition: number): number | undefined {
   if (places === undefined) return leaders.admits(partition, call.db) ? undefined : call.db;
   for (const { bucket } of places(call)) if (!leaders.admits(partition, bucket)) return bucket;
   return undefined;
@@ -238,6 +246,6 @@ function laterReply(heldBy: NonNullable<Call['heldBy']>, protocol: 2 | 3, tookUs
   return (actors) => {
     later.end = 0;
     heldBy(later, actors);
-    return resultOf(later, tookUs);
+    return encodeResult(later, tookUs);
   };
 }

@@ -1,6 +1,6 @@
 /** Determines the consistency level of a call: its LEVEL option, or else the level of its connection. */
 import { type Level, LevelError, parseLevel } from '@torc/node/admin/ring-api';
-import { optionAt, SYNTAX_ERROR } from '../args.ts';
+import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { isMasterAt } from './slot-map.ts';
@@ -8,15 +8,15 @@ import { isMasterAt } from './slot-map.ts';
 type LevelOrError = Level | { readonly problem: string };
 
 export function commandLevel(call: Call, command: Pick<Command, 'optionsAt' | 'writes'>): Level {
-  return namedLevel(call, command) ?? (command.writes ? call.session.writeLevel : call.session.readLevel);
+  return explicitLevelOf(call, command) ?? (command.writes ? call.session.writeLevel : call.session.readLevel);
 }
 
 /**
  * Returns the consistency level given by the call's LEVEL option. Returns `undefined` if the option is absent or
  * invalid; the command itself reports an invalid level.
  */
-export function namedLevel(call: Call, { optionsAt }: Pick<Command, 'optionsAt'>): Level | undefined {
-  const arg = optionsAt === undefined ? undefined : optionAt(call.args, optionsAt, 'level');
+export function explicitLevelOf(call: Call, { optionsAt }: Pick<Command, 'optionsAt'>): Level | undefined {
+  const arg = optionsAt === undefined ? undefined : optionValueIndex(call.args, optionsAt, 'level');
   const level = arg === undefined ? undefined : levelOf(call, arg);
   return typeof level === 'object' ? undefined : level;
 }
@@ -27,29 +27,29 @@ export function namedLevel(call: Call, { optionsAt }: Pick<Command, 'optionsAt'>
  * expect current values from a master.
  */
 export function readLevelAt(call: Call, position: number): Level {
-  const { readLevel, readsCopies, isReadLevelExplicit } = call.session;
+  const { readLevel, readsFromReplica: readsCopies, isReadLevelExplicit } = call.session;
   if (!readsCopies || isReadLevelExplicit || call.ringHost === undefined) return readLevel;
   return isMasterAt(call.ringHost, call.db, position) ? readLevel : 'one';
 }
 
 /** Parses an optional `LEVEL level` between `arg` and `count`. Default: the call's read level. */
-export function askedLevel(call: Call, arg: number, count: number = call.args.count): LevelOrError {
+export function parseLevelOption(call: Call, arg: number, count: number = call.args.count): LevelOrError {
   if (count === arg) return call.session.readLevel;
-  return count === arg + 2 && call.isWord(arg, 'level') ? possibleLevelOf(call, arg + 1) : { problem: SYNTAX_ERROR };
+  return count === arg + 2 && call.isWord(arg, 'level') ? satisfiableLevelOf(call, arg + 1) : { problem: SYNTAX_ERROR };
 }
 
 /**
  * Returns the consistency guarantee that this call achieved, if the client asked for it with a final `MET` flag. `arg`
  * is the index of the first name-value option.
  */
-export function askedMet(call: Call, arg: number): 'linearizable' | 'eventual' | undefined {
+export function achievedConsistency(call: Call, arg: number): 'linearizable' | 'eventual' | undefined {
   const { count } = call.args;
   if ((count - arg) % 2 === 0 || !call.isWord(count - 1, 'met')) return undefined;
   return call.keyspace.mayBeStale ? 'eventual' : 'linearizable';
 }
 
 /** Like `levelOf`, but a standalone node also rejects a level that needs more than one replica. */
-export function possibleLevelOf(call: Call, arg: number): LevelOrError {
+export function satisfiableLevelOf(call: Call, arg: number): LevelOrError {
   const level = levelOf(call, arg);
   const reason = typeof level === 'object' ? undefined : call.node.impossible(level);
   return reason === undefined ? level : { problem: `LEVEL ${reason}` };

@@ -1,18 +1,18 @@
 /**
  * Finds the commands, transactions and scripts in an unsharded database that would fail or lose their atomicity if it
- * were sharded, and adds them to the node's record (`@torc/node/databases/use-record`). It mirrors the rules by which a
- * ring routes them, and runs on the node that executes them.
+ * were sharded, and adds them to the node's record (`@torc/node/databases/usage-record`). It mirrors the rules by which
+ * a ring routes them, and runs on the node that executes them.
  */
 import { latin1Bytes, printableText } from '@torc/base/bytes';
-import { positionOf, slotOf } from '@torc/base/position';
-import type { UseKind } from '@torc/node/databases/use-record';
+import { ringPositionOf, slotOf } from '@torc/base/position';
+import type { UsageKind } from '@torc/node/databases/usage-record';
 import type { CommandArgs } from '../args.ts';
-import { isBlocking, timeoutOf } from '../blocking/interest.ts';
+import { isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_LEADING_KEYS, onlyKeyArgument } from '../table/keys.ts';
+import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_INSPECTED_KEYS, onlyKeyArgument } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
-import { isUnshardedDatabase } from './shared-arc.ts';
+import { isUnshardedDatabase } from './shared-hash-range.ts';
 
 /** Keys are truncated to this length in a recorded example. */
 const SHOWN_KEY_BYTES = 40;
@@ -23,11 +23,11 @@ interface RunningScript {
   readonly keyCount: number;
 }
 
-/** Call before a command runs. The commands of a script are examined by `ScriptUse` instead. */
-export function noteMultiSlotUse(call: Call, command: Command): void {
+/** Call before a command runs. The commands of a script are examined by `ScriptSlotTracker` instead. */
+export function recordMultiSlotUse(call: Call, command: Command): void {
   const { args, db, session } = call;
   if (session.isScript) return;
-  if (command.runsQueue === true) return noteTransaction(call, session.transaction);
+  if (command.runsQueue === true) return recordTransaction(call, session.transaction);
   // WATCH matters only as part of its transaction.
   if (command.skipsQueue === true || !hasSeveralKeys(command, args) || onlyKeyArgument(command, args) > 0) return;
   const isSplit = command.acrossSlots !== undefined || waitsForEachKey(command, args);
@@ -39,12 +39,12 @@ export function noteMultiSlotUse(call: Call, command: Command): void {
 }
 
 /** Records a pattern of SORT that may name keys of other slots. */
-export function noteSortPattern({ db, node }: Call, pattern: string): void {
+export function recordSortPattern({ db, node }: Call, pattern: string): void {
   if (node.uses.wants(db, 'fails')) node.uses.note(db, 'fails', `SORT with pattern ${quoted(latin1Bytes(pattern))}`);
 }
 
 /** Records a command on all keys that is part of a transaction or script. */
-export function noteWholeDatabaseUse(call: Call): void {
+export function recordWholeDatabaseUse(call: Call): void {
   const { db, node, session } = call;
   const name = call.text(0).toUpperCase();
   // A sharded database runs a queued DBSIZE after the rest of its transaction.
@@ -53,15 +53,15 @@ export function noteWholeDatabaseUse(call: Call): void {
 }
 
 /** Examines the commands of one script, whose keys must all be in one slot even if it has not declared them. */
-export class ScriptUse {
+export class ScriptSlotTracker {
   readonly #script: RunningScript;
   /** Undefined until a script without declared keys uses its first key. */
   #slot: number | undefined;
   #isNoted = false;
 
   /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
-  static of(call: Call, script: RunningScript): ScriptUse | undefined {
-    return isWanted(call, call.db, 'fails') ? new ScriptUse(call, script) : undefined;
+  static of(call: Call, script: RunningScript): ScriptSlotTracker | undefined {
+    return isWanted(call, call.db, 'fails') ? new ScriptSlotTracker(call, script) : undefined;
   }
 
   private constructor({ args, transactionScripts }: Call, script: RunningScript) {
@@ -94,7 +94,7 @@ export class ScriptUse {
   }
 }
 
-function noteTransaction(call: Call, transaction: Transaction<Command> | undefined): void {
+function recordTransaction(call: Call, transaction: Transaction<Command> | undefined): void {
   if (transaction === undefined || !transaction.isOpen || transaction.hasFailed) return;
   const { queue, watched } = transaction;
   // Each command of a forwarded transaction has its own database.
@@ -122,7 +122,7 @@ function selectedBy(call: Call, { queue }: Transaction<Command>): number {
   return db;
 }
 
-function isWanted(call: Call, db: number, kind: UseKind): boolean {
+function isWanted(call: Call, db: number, kind: UsageKind): boolean {
   return isUnshardedDatabase(call, db) && call.node.uses.wants(db, kind);
 }
 
@@ -130,7 +130,7 @@ function waitsForEachKey(command: Command, args: CommandArgs): boolean {
   return isBlocking(command) && command.blocking.forKey !== undefined && timeoutOf(command, args) !== undefined;
 }
 
-/** Looks for a key whose slot differs from that of the first key, among at most `MAX_LEADING_KEYS`. */
+/** Looks for a key whose slot differs from that of the first key, among at most `MAX_INSPECTED_KEYS`. */
 class SlotComparison {
   /** Names the two keys, once they are found. */
   differing: string | undefined;
@@ -139,7 +139,7 @@ class SlotComparison {
   #count = 0;
 
   get isDone(): boolean {
-    return this.differing !== undefined || this.#count >= MAX_LEADING_KEYS;
+    return this.differing !== undefined || this.#count >= MAX_INSPECTED_KEYS;
   }
 
   addKeys(command: Command, args: CommandArgs): void {
@@ -150,7 +150,7 @@ class SlotComparison {
   }
 
   add(bytes: Uint8Array, start: number, end: number): void {
-    const slot = slotOf(positionOf(bytes, start, end));
+    const slot = slotOf(ringPositionOf(bytes, start, end));
     const first = this.#first;
     this.#count += 1;
     if (first === undefined) {
@@ -163,7 +163,7 @@ class SlotComparison {
 }
 
 function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
-  return slotOf(positionOf(bytes, starts[arg] as number, ends[arg] as number));
+  return slotOf(ringPositionOf(bytes, starts[arg] as number, ends[arg] as number));
 }
 
 function nameOf({ name }: Command): string {

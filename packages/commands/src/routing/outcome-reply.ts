@@ -1,12 +1,12 @@
 /** Turns the outcome of a forwarded command into a RESP reply. */
 import { asciiBytes } from '@torc/base/bytes';
-import { idText } from '@torc/base/hex';
+import { operationIdText } from '@torc/base/hex';
 import type { RequestOutcome } from '@torc/node/request';
-import { type CommandArgs, optionAt } from '../args.ts';
+import { type CommandArgs, optionValueIndex } from '../args.ts';
 import type { Command } from '../command.ts';
-import type { SentMessage } from '../pubsub/outbox.ts';
+import type { PublishedMessage } from '../pubsub/outbox.ts';
 import { REJECTION_CODES } from '../render.ts';
-import { messagesOf, replyOf } from './body.ts';
+import { messagesOf, replyOf } from './wire-format.ts';
 
 const LOST = 'UNKNOWN the command was applied exactly once, but its reply was lost in a failover';
 
@@ -31,7 +31,7 @@ export function outcomeReply(outcome: RequestOutcome): Uint8Array {
 }
 
 /** The messages that the command published on its leader. They are lost if its reply is. */
-export function outcomeMessages(outcome: RequestOutcome): SentMessage[] {
+export function outcomeMessages(outcome: RequestOutcome): PublishedMessage[] {
   return outcome.outcome === 'answered' ? messagesOf(outcome.reply) : [];
 }
 
@@ -41,6 +41,6 @@ export function errorReply(text: string): Uint8Array {
 
 /** Formats the client's write ID for an UNKNOWN error, so that it can be passed to TORC.RESOLVE. */
 function idOf({ optionsAt, writes }: Command, args: CommandArgs): string {
-  const arg = writes && optionsAt !== undefined ? optionAt(args, optionsAt, 'id') : undefined;
-  return arg === undefined ? '' : `id=${idText(args.bytes.subarray(args.starts[arg], args.ends[arg]))} `;
+  const arg = writes && optionsAt !== undefined ? optionValueIndex(args, optionsAt, 'id') : undefined;
+  return arg === undefined ? '' : `id=${operationIdText(args.bytes.subarray(args.starts[arg], args.ends[arg]))} `;
 }

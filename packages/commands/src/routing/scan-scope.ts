@@ -11,7 +11,7 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
-import type { IsWanted, RingAccess } from '../ring-access.ts';
+import type { PositionFilter, RingAccess } from '../ring-access.ts';
 import { slotsOf } from './slot-map.ts';
 
 const RETENTION_MS = 600_000;
@@ -54,7 +54,7 @@ export class ScanScope {
   }
 
   /** Selects the ring positions that SCAN currently covers on this node. */
-  of(db: number): IsWanted {
+  of(db: number): PositionFilter {
     const { ring } = this.#ringHost;
     if (this.#isForming) this.#sample();
     this.#isForming = false;
@@ -99,7 +99,7 @@ export class ScanScope {
  * Returns a filter for the keys that KEYS, DBSIZE and RANDOMKEY cover, or `undefined` if they cover all keys. With
  * `--key-scope node`, the filter selects the slots for which this node is the master.
  */
-export function keyScope(ringHost: RingAccess, db: number): IsWanted | undefined {
+export function keyScopeFilter(ringHost: RingAccess, db: number): PositionFilter | undefined {
   if (ringHost.keyScope !== 'node') return undefined;
   const own = slotsOf(ringHost, db).filter(({ replicas }) => replicas[0] === ringHost.ring.actor);
   return (position) => own.some(({ from, to }) => slotOf(position) >= from && slotOf(position) <= to);

@@ -35,16 +35,16 @@ export interface NamedProgram {
 const IS_GUESS = 1;
 const IS_SCRIPT_IMPLIED = 2;
 
-/** The first byte of a `Resend` reply. No RESP reply starts with it, so a script cannot imitate one. */
-export const RESEND = '?';
+/** The first byte of a `ResendRequest` reply. No RESP reply starts with it, so a script cannot imitate one. */
+export const RESEND_MARKER = '?';
 
 /**
  * A leader has not run a script, and wants the command again: with the script's `source`, or at the leader of another
  * ring position.
  */
-export class Resend extends CommandAborted {
+export class ResendRequest extends CommandAborted {
   constructor(wanted: 'source' | number) {
-    super(`${RESEND}${wanted}\r\n`);
+    super(`${RESEND_MARKER}${wanted}\r\n`);
   }
 }
 

@@ -56,10 +56,11 @@ function masterOf({ leaders, ring }: SlotHost, partition: number, replicas: read
   const isUp = (actor: number): boolean => !ring.isDown(actor);
   const isInService = (actor: number): boolean => isUp(actor) && !ring.isQuiesced(actor);
   const leader = leaders.leaderOf(partition);
-  // `gatheredAt` is a node that was given extra partitions to lead because most clients connect to it. Do not advertise
-  // that node as a master, because clients would stay connected to it and the imbalance would persist. Advertising
-  // other replicas spreads the clients out. Load balancing then moves leadership to the nodes that the clients use.
-  const isNamed = leader !== undefined && leader !== leaders.gatheredAt && replicas.includes(leader);
+  // `colocatedAt` is a node that was given extra partitions to lead because most clients connect to it. Do not
+  // advertise that node as a master, because clients would stay connected to it and the imbalance would persist.
+  // Advertising other replicas spreads the clients out. Load balancing then moves leadership to the nodes that the
+  // clients use.
+  const isNamed = leader !== undefined && leader !== leaders.colocatedAt && replicas.includes(leader);
   if (isNamed && isInService(leader)) return leader;
   return replicas.find(isInService) ?? replicas.find(isUp) ?? replicas[0];
 }

@@ -6,19 +6,19 @@ import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { reasonOf } from '@torc/base/errors';
-import { positionOf } from '@torc/base/position';
-import type { LeaderApi } from '@torc/node/request';
+import { stripNothingWrittenClause } from '@torc/base/errors';
+import { ringPositionOf } from '@torc/base/position';
+import type { RouterApi } from '@torc/node/request';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
-import { SharedArc, CROSS_SLOT } from './shared-arc.ts';
-import { elementRanges, isError, lineOf } from './reply-parts.ts';
+import { SharedHashRange, CROSS_SLOT } from './shared-hash-range.ts';
+import { elementRanges, isError, firstLineOf } from './reply-parsing.ts';
 
 /** The portion of a multi-key command that is sent to one leader. */
-export interface Part {
-  readonly arc: number;
+export interface CommandPart {
+  readonly rangeId: number;
   /** The indexes of this part's arguments, or `undefined` for all. */
   readonly picks: number[] | undefined;
 }
@@ -30,33 +30,33 @@ const SHOWN_BYTES = 64;
 /**
  * Splits a call into parts, or returns an error reply. Throws a `Refusal` if one invalid key fails the whole command.
  */
-export function partsOf(call: Call, command: Command, leaders: LeaderApi): readonly Part[] | string {
+export function splitByPartition(call: Call, command: Command, leaders: RouterApi): readonly CommandPart[] | string {
   const { args, db } = call;
-  const place = new SharedArc(leaders);
-  place.takeKeys(call, command);
-  const { arc, problem } = place;
-  if (arc === undefined) return problem ?? CROSS_SLOT;
-  if (problem === undefined) return [{ arc, picks: undefined }];
+  const place = new SharedHashRange(leaders);
+  place.addKeys(call, command);
+  const { rangeId, problem } = place;
+  if (rangeId === undefined) return problem ?? CROSS_SLOT;
+  if (problem === undefined) return [{ rangeId, picks: undefined }];
   const step = command.keys[2];
   if (problem !== CROSS_SLOT || command.acrossSlots === undefined || command.acrossSlots === 'values') return problem;
   // The number of arguments is wrong: send the whole command to any leader, which reports the error.
-  if ((args.count - 1) % step !== 0) return [{ arc, picks: undefined }];
+  if ((args.count - 1) % step !== 0) return [{ rangeId, picks: undefined }];
   command.checkParts?.(call);
   const picks = new Map<number, number[]>();
   for (const arg of keyArguments(command, args)) {
-    const at = leaders.arcAt(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+    const at = leaders.rangeIdAt(db, ringPositionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
     assert(at !== undefined, 'the bucket is there');
     let picked = picks.get(at);
     if (picked === undefined) picks.set(at, (picked = [0]));
     for (let i = 0; i < step; i += 1) picked.push(arg + i);
   }
-  return [...picks].map(([at, picked]) => ({ arc: at, picks: picked }));
+  return [...picks].map(([at, picked]) => ({ rangeId: at, picks: picked }));
 }
 
 export function joinReplies(
   command: Command,
   args: CommandArgs,
-  parts: readonly Part[],
+  parts: readonly CommandPart[],
   replies: readonly Uint8Array[],
 ): Uint8Array {
   const [only] = replies;
@@ -65,21 +65,25 @@ export function joinReplies(
   if (failed >= 0) return failure(command, args, parts, replies);
   if (command.acrossSlots === 'list') return list(command, parts, replies);
   if (command.acrossSlots === 'ok') return only ?? asciiBytes('+OK\r\n');
-  return asciiBytes(`:${replies.reduce((sum, reply) => sum + Number(lineOf(reply)), 0)}\r\n`);
+  return asciiBytes(`:${replies.reduce((sum, reply) => sum + Number(firstLineOf(reply)), 0)}\r\n`);
 }
 
 /** Merges the array replies from several partitions into one array, ordered like the keys of the original command. */
-function list({ keys: [, , step] }: Command, parts: readonly Part[], replies: readonly Uint8Array[]): Uint8Array {
+function list(
+  { keys: [, , step] }: Command,
+  parts: readonly CommandPart[],
+  replies: readonly Uint8Array[],
+): Uint8Array {
   const inOrder: ByteRange[] = [];
   for (const [i, { picks = [] }] of parts.entries()) {
     for (const [at, element] of elementRanges(ByteRange.of(replies[i] as Uint8Array)).entries()) {
       inOrder[((picks[1 + at * step] as number) - 1) / step] = element;
     }
   }
-  return arrayOf(inOrder);
+  return encodeArray(inOrder);
 }
 
-export function arrayOf(elements: readonly ByteRange[]): Uint8Array {
+export function encodeArray(elements: readonly ByteRange[]): Uint8Array {
   const head = asciiBytes(`*${elements.length}\r\n`);
   const writer = new ByteWriter(elements.reduce((sum, { length }) => sum + length, head.length));
   writer.raw(head);
@@ -91,19 +95,19 @@ export function arrayOf(elements: readonly ByteRange[]): Uint8Array {
 function failure(
   command: Command,
   args: CommandArgs,
-  parts: readonly Part[],
+  parts: readonly CommandPart[],
   replies: readonly Uint8Array[],
 ): Uint8Array {
   const failures = replies.flatMap((reply, i) => {
     if (!isError(reply)) return [];
-    const [, code = '', text = ''] = /^(\S+) ?(.*)$/.exec(lineOf(reply)) ?? [];
+    const [, code = '', text = ''] = /^(\S+) ?(.*)$/.exec(firstLineOf(reply)) ?? [];
     const keys = (parts[i]?.picks ?? []).filter((_, at) => at > 0 && (at - 1) % command.keys[2] === 0);
     return keys.map((arg) => ({ code, text, key: args.bytes.subarray(args.starts[arg], args.ends[arg]) }));
   });
   const [first] = failures;
   assert(first !== undefined, 'one of the parts failed');
   const text = command.writes
-    ? partlyDone(keyArguments(command, args).length, failures)
+    ? partialFailureText(keyArguments(command, args).length, failures)
     : `${first.code} ${first.text}`;
   return asciiBytes(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`);
 }
@@ -114,12 +118,12 @@ interface FailedKey {
   readonly key: Uint8Array;
 }
 
-export function partlyDone(keys: number, failed: readonly FailedKey[]): string {
+export function partialFailureText(keys: number, failed: readonly FailedKey[]): string {
   // UNKNOWN outranks other errors: a client must not conclude that nothing was written.
   const worst = failed.find(({ code }) => code.startsWith('UNKNOWN')) ?? failed[0];
   const shown = (key: Uint8Array): string => printableText(key, 0, Math.min(key.length, SHOWN_BYTES));
   const named = failed.slice(0, NAMED_KEYS).map(({ key, code }) => `'${shown(key)}' (${code})`);
   const more = failed.length > NAMED_KEYS ? ` and ${failed.length - NAMED_KEYS} more` : '';
   const counts = `${keys - failed.length} of ${keys} keys succeeded; failed or unknown: ${named.join(', ')}${more}`;
-  return `${worst?.code} ${reasonOf(worst?.text ?? '')}; ${counts}`;
+  return `${worst?.code} ${stripNothingWrittenClause(worst?.text ?? '')}; ${counts}`;
 }

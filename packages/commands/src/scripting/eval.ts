@@ -1,5 +1,5 @@
 /** EVAL, EVALSHA and FCALL, and their read-only forms (`docs/internals/scripts.md`). */
-import { SCRIPTS } from '@torc/base/ports/transport';
+import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import { copyArgs, int64At } from '../args.ts';
 import type { Row } from '../table/row.ts';
 import { forwardScript } from './forward-script.ts';
@@ -27,7 +27,7 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
     ],
     complexity: `Depends on the ${script === 'function' ? 'function' : 'script'}`,
     syntax: `${SYNTAX[script]} numkeys:integer [key ...] [arg ...]`,
-    needsFeature: SCRIPTS,
+    needsFeature: FEATURE_SCRIPTS,
     isHintable: false,
     isSeparable: false,
     isForwarded: () => true,

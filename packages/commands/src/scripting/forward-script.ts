@@ -6,19 +6,26 @@
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.
  */
-import { type LeaderApi, type RequestHead, type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { type RouterApi, type RequestHead, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { argText, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Caller, Command, Forwarder, ReplySink } from '../command.ts';
-import { answerError, holding, publishing, type Render } from '../render.ts';
+import type { CallerSnapshot, Command, ForwardingContext, ReplySink } from '../command.ts';
+import { renderError, withHeldBytes, withMessages, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { argsOf, BodyReader, hasMessages, replyOf, scriptBody, tookUsOf } from '../routing/body.ts';
-import { callerOf } from '../routing/forward.ts';
+import {
+  decodeArgs,
+  ForwardedCommandReader,
+  hasMessages,
+  replyOf,
+  encodeScriptCall,
+  durationUsOf,
+} from '../routing/wire-format.ts';
+import { snapshotCaller } from '../routing/forward.ts';
 import { outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
-import { lineOf } from '../routing/reply-parts.ts';
-import { type NamedProgram, RESEND, type ScriptContext } from '../routing/script-context.ts';
-import { noteWrite } from '../routing/send.ts';
-import { problemReply, SharedArc, unroutable } from '../routing/shared-arc.ts';
+import { firstLineOf } from '../routing/reply-parsing.ts';
+import { type NamedProgram, RESEND_MARKER, type ScriptContext } from '../routing/script-context.ts';
+import { recordWriteForWait } from '../routing/send.ts';
+import { routingErrorReply, SharedHashRange, unroutableError } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
 import type { QueuedCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
@@ -27,17 +34,25 @@ import { accountOf } from './script-commands.ts';
 
 const NO_PROGRAMS: readonly NamedProgram[] = [];
 
-export function forwardScript(call: Call, { leaders, ring }: RingAccess, { command, redirect, sink }: Forwarder): void {
+export function forwardScript(
+  call: Call,
+  { leaders, ring }: RingAccess,
+  { command, redirect, sink }: ForwardingContext,
+): void {
   const { args, db, session } = call;
   const script = resolveScript(call, command);
-  const place = new SharedArc(leaders);
-  place.takeKeys(call, command);
+  const place = new SharedHashRange(leaders);
+  place.addKeys(call, command);
   const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
-  const arc = place.arc ?? leaders.arcAt(db, place.position);
-  if (refusal !== undefined || arc === undefined) {
-    return sink.settle(answerError(problemReply(refusal ?? unroutable(leaders, db), db)), 0, callerOf(call));
+  const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);
+  if (refusal !== undefined || rangeId === undefined) {
+    return sink.settle(
+      renderError(routingErrorReply(refusal ?? unroutableError(leaders, db), db)),
+      0,
+      snapshotCaller(call),
+    );
   }
-  const body = scriptBody(args, db, call.reply.protocol, {
+  const body = encodeScriptCall(args, db, call.reply.protocol, {
     position: place.position,
     isGuess: script.keyCount === 0,
     isScriptImplied: command.script === 'sha',
@@ -45,7 +60,7 @@ export function forwardScript(call: Call, { leaders, ring }: RingAccess, { comma
     programs: command.script === 'function' ? [named(script, '')] : NO_PROGRAMS,
   });
   const writes = command.writes && !script.isReadOnly;
-  const head = { arc, body, writes, level: writes ? session.writeLevel : session.readLevel };
+  const head = { rangeId, body, writes, level: writes ? session.writeLevel : session.readLevel };
   const deadlineMs = call.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedScript(head, deadlineMs, { leaders, script, session, sink });
   sink.order?.(request);
@@ -57,7 +72,7 @@ export function forwardScript(call: Call, { leaders, ring }: RingAccess, { comma
  * a transaction cannot be sent again after its first commands have run. A command that covers a whole database needs
  * the context too, for the caller's permissions.
  */
-export function transactionContext(queue: readonly QueuedCall[], position: number): ScriptContext | undefined {
+export function scriptContextOfQueue(queue: readonly QueuedCall[], position: number): ScriptContext | undefined {
   const scripts = queue.filter(({ command }) => command.script !== undefined);
   const first = scripts[0] ?? queue.find(({ command }) => command.coversDatabase === true);
   if (first === undefined) return undefined;
@@ -103,14 +118,14 @@ function userOf(call: Call): string {
 }
 
 interface Sender {
-  readonly leaders: LeaderApi;
+  readonly leaders: RouterApi;
   readonly script: ResolvedScript;
   readonly session: Session;
   readonly sink: ReplySink;
 }
 
 /** One attempt to run a script at a leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedScript extends RoutedRequest implements Caller {
+class ForwardedScript extends RoutedRequest implements CallerSnapshot {
   readonly #sender: Sender;
 
   constructor(head: RequestHead, deadlineMs: number, sender: Sender) {
@@ -119,7 +134,7 @@ class ForwardedScript extends RoutedRequest implements Caller {
   }
 
   get args(): CommandArgs {
-    return argsOf(this.body);
+    return decodeArgs(this.body);
   }
 
   get session(): Session {
@@ -128,38 +143,38 @@ class ForwardedScript extends RoutedRequest implements Caller {
 
   onEnd(outcome: RequestOutcome): void {
     const { session, sink } = this.#sender;
-    if (outcome.outcome === 'answered' && outcome.reply.bytes[outcome.reply.start] === RESEND.charCodeAt(0)) {
-      return this.#resend(lineOf(outcomeReply(outcome)));
+    if (outcome.outcome === 'answered' && outcome.reply.bytes[outcome.reply.start] === RESEND_MARKER.charCodeAt(0)) {
+      return this.#resend(firstLineOf(outcomeReply(outcome)));
     }
-    if (this.writes) noteWrite(session, this.arc, outcome);
+    if (this.writes) recordWriteForWait(session, this.rangeId, outcome);
     if (outcome.outcome === 'answered' && !hasMessages(outcome.reply)) {
-      sink.settle(replyOf(outcome.reply), tookUsOf(outcome.reply), this);
+      sink.settle(replyOf(outcome.reply), durationUsOf(outcome.reply), this);
     } else this.#settleWithRender(outcome);
   }
 
   #settleWithRender(outcome: RequestOutcome): void {
     const { session, sink } = this.#sender;
     const reply = outcomeReply(outcome);
-    const render: Render = holding(reply.length, (into) => into.raw(reply));
+    const render: ReplyRenderer = withHeldBytes(reply.length, (into) => into.raw(reply));
     render.hasFailed = outcome.outcome !== 'answered';
-    const tookUs = outcome.outcome === 'answered' ? tookUsOf(outcome.reply) : 0;
-    sink.settle(publishing(render, session.outbox, outcomeMessages(outcome)), tookUs, this);
+    const tookUs = outcome.outcome === 'answered' ? durationUsOf(outcome.reply) : 0;
+    sink.settle(withMessages(render, session.outbox, outcomeMessages(outcome)), tookUs, this);
   }
 
   /** A leader can ask for each of the two things only once. */
   #resend(wanted: string): void {
     const { leaders, script, sink } = this.#sender;
-    const reader = new BodyReader(this.body);
+    const reader = new ForwardedCommandReader(this.body);
     const db = reader.varint();
     const context = amended(reader.context as ScriptContext, wanted, script);
-    const arc = context && leaders.arcAt(db, context.position);
-    if (context === undefined || arc === undefined) {
+    const rangeId = context && leaders.rangeIdAt(db, context.position);
+    if (context === undefined || rangeId === undefined) {
       const problem =
-        context === undefined ? 'UNAVAILABLE another node sent a malformed reply' : unroutable(leaders, db);
-      return sink.settle(answerError(problem), 0, this);
+        context === undefined ? 'UNAVAILABLE another node sent a malformed reply' : unroutableError(leaders, db);
+      return sink.settle(renderError(problem), 0, this);
     }
-    const body = scriptBody(this.args, db, reader.protocol, context);
-    const head = { arc, body, writes: this.writes, level: this.level };
+    const body = encodeScriptCall(this.args, db, reader.protocol, context);
+    const head = { rangeId, body, writes: this.writes, level: this.level };
     const request = new ForwardedScript(head, this.deadlineMs, this.#sender);
     sink.order?.(request);
     leaders.run(request);

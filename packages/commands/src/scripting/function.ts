@@ -2,15 +2,15 @@
 import { latin1Bytes } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import { Glob } from '@torc/base/glob';
-import { SCRIPTS } from '@torc/base/ports/transport';
+import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import { sleep } from '@torc/node/time/sleep';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { badSubcommand, CommandAborted } from '../errors.ts';
-import type { Render } from '../render.ts';
-import { statuses } from '../table/description.ts';
-import type { Container, Subcommand } from '../table/row.ts';
+import type { ReplyRenderer } from '../render.ts';
+import { statusSet } from '../table/description.ts';
+import type { ContainerRow, Subcommand } from '../table/row.ts';
 import { sourceAt } from './invocation.ts';
 import type { Library, RestorePolicy } from './libraries.ts';
 import type { LibraryEntry } from './libraries-document.ts';
@@ -25,9 +25,9 @@ const RESTORE_POLICIES: readonly RestorePolicy[] = ['append', 'replace', 'flush'
 /** The interpreter's steps after which FUNCTION RESTORE continues to compile in a later event-loop turn. */
 const STEPS_PER_TURN = 100_000;
 
-const OK: Render = (reply) => reply.ok();
+const OK: ReplyRenderer = (reply) => reply.ok();
 
-export const functionCommand: Container = {
+export const functionCommand: ContainerRow = {
   name: 'function',
   since: '7.0.0',
   summary: 'Manages libraries of Lua functions.',
@@ -38,7 +38,7 @@ export const functionCommand: Container = {
       flags: ['denyoom', 'noscript'],
       summary: 'Stores a library on every node, and returns its name.',
       syntax: '[REPLACE] function-code',
-      needsFeature: SCRIPTS,
+      needsFeature: FEATURE_SCRIPTS,
       ...changing(load),
     },
     delete: {
@@ -74,7 +74,7 @@ export const functionCommand: Container = {
       summary: 'Stores the libraries of a payload from FUNCTION DUMP on every node: all of them, or none.',
       complexity: 'O(N)',
       syntax: 'serialized-value [FLUSH | APPEND | REPLACE]',
-      needsFeature: SCRIPTS,
+      needsFeature: FEATURE_SCRIPTS,
       ...changing(restore),
     },
     list: {
@@ -98,7 +98,9 @@ export const functionCommand: Container = {
  * Builds a subcommand that changes the libraries. It replies once the change is on the disks of all reachable nodes,
  * which must be a majority.
  */
-function changing(change: (call: Call) => Promise<Render>): Pick<Subcommand, 'writes' | 'tips' | 'begin' | 'run'> {
+function changing(
+  change: (call: Call) => Promise<ReplyRenderer>,
+): Pick<Subcommand, 'writes' | 'tips' | 'begin' | 'run'> {
   return {
     writes: true,
     tips: ON_ALL_SHARDS,
@@ -107,11 +109,11 @@ function changing(change: (call: Call) => Promise<Render>): Pick<Subcommand, 'wr
         if (!(error instanceof DiskError && error.code === 'full')) throw error;
         throw new CommandAborted('DISKFULL the disk is full: the libraries were not changed');
       }),
-    run: ({ reply, result }) => (result as Render)(reply),
+    run: ({ reply, result }) => (result as ReplyRenderer)(reply),
   };
 }
 
-async function load(call: Call): Promise<Render> {
+async function load(call: Call): Promise<ReplyRenderer> {
   const { args, server } = call;
   for (let arg = 2; arg < args.count - 1; arg += 1) {
     if (!call.isWord(arg, 'replace')) throw new CommandAborted(`ERR Unknown option given: ${call.text(arg)}`);
@@ -122,7 +124,7 @@ async function load(call: Call): Promise<Render> {
   return (reply) => reply.text(name);
 }
 
-async function restore(call: Call): Promise<Render> {
+async function restore(call: Call): Promise<ReplyRenderer> {
   const { args, server } = call;
   const { clock, scripts } = server;
   if (args.count > 4) throw new CommandAborted(badSubcommand(args, 'FUNCTION'));
@@ -173,7 +175,7 @@ function describe({ name, source, functions }: LibraryEntry, withCode: boolean):
     functions: functions.map((one) => ({
       name: one.name,
       description: one.description === undefined ? null : latin1Bytes(one.description),
-      flags: statuses(one.flags),
+      flags: statusSet(one.flags),
     })),
     library_code: withCode ? latin1Bytes(source) : undefined,
   };

@@ -4,12 +4,12 @@
  */
 import { LimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
-import { RUNS_LONG } from '../restart.ts';
+import { RESTART_IN_SLICES } from '../restart.ts';
 import { runCommand } from '../run-command.ts';
-import { spend, YIELD_UNITS } from '../slicing/sliced.ts';
+import { spendWorkBudget, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { invocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { CommandRequest, ScriptHost } from './lua/bridge.ts';
-import { overLimit, ScriptCommands } from './script-commands.ts';
+import { scriptLimitError, ScriptCommands } from './script-commands.ts';
 
 /**
  * A script on the main thread also ends after this many steps. This is the only limit for a script that cannot move to
@@ -31,8 +31,8 @@ export function runInline(call: Call, command: ScriptCommand): void {
     if (!(error instanceof LimitError)) throw error;
     // A worker has a far larger stack, and can tell live memory from garbage.
     throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
-      ? RUNS_LONG
-      : overLimit(error.message);
+      ? RESTART_IN_SLICES
+      : scriptLimitError(error.message);
   } finally {
     call.node.workBudget.end();
     if (call.transactionScripts !== undefined) call.transactionScripts.steps += interpreter.work - workBefore;
@@ -41,7 +41,7 @@ export function runInline(call: Call, command: ScriptCommand): void {
 
 function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): void {
   const { node, reply, server } = call;
-  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RUNS_LONG;
+  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_IN_SLICES;
   const commands = new ScriptCommands(call, script);
   commands.call.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
@@ -68,11 +68,11 @@ class Allowance {
 
   checkSteps(steps: number): void {
     const total = steps + (this.#call.transactionScripts?.steps ?? 0);
-    if (total > MAX_INLINE_STEPS) throw this.mayMove ? RUNS_LONG : overLimit(CANNOT_MOVE);
+    if (total > MAX_INLINE_STEPS) throw this.mayMove ? RESTART_IN_SLICES : scriptLimitError(CANNOT_MOVE);
   }
 
   spend(units: number): void {
-    if (this.mayMove) spend(this.#call, units);
+    if (this.mayMove) spendWorkBudget(this.#call, units);
   }
 }
 
@@ -98,6 +98,6 @@ class InlineHost implements ScriptHost {
 
   checkpoint(steps: number): void {
     this.#allowance.checkSteps(steps);
-    this.#allowance.spend(YIELD_UNITS);
+    this.#allowance.spend(WORK_UNITS_PER_YIELD);
   }
 }

@@ -4,7 +4,7 @@ import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { Resend } from '../routing/script-context.ts';
+import { ResendRequest } from '../routing/script-context.ts';
 import { FIRST_SCRIPT_KEY } from '../table/keys.ts';
 import type { Invocation, Program } from './lua/bridge.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
@@ -84,7 +84,7 @@ function cachedScript(call: Call): Program {
     ? server.scripts.cache.findAt(args.bytes, args.starts[1] as number)
     : sent(call, 'sha', argText(args, 1).toLowerCase());
   if (program !== undefined) return program;
-  throw scriptContext?.isScriptImplied === true ? new Resend('source') : new CommandAborted(NO_SCRIPT);
+  throw scriptContext?.isScriptImplied === true ? new ResendRequest('source') : new CommandAborted(NO_SCRIPT);
 }
 
 function libraryOf(call: Call, name: string): Program {
@@ -94,7 +94,10 @@ function libraryOf(call: Call, name: string): Program {
   return program;
 }
 
-/** On a leader, returns the program that the forwarding node has found. Throws a `Resend` if its source is needed. */
+/**
+ * On a leader, returns the program that the forwarding node has found. Throws a `ResendRequest` if its source is
+ * needed.
+ */
 function sent({ scriptContext, server }: Call, field: 'name' | 'sha', wanted: string): Program | undefined {
   const { cache } = server.scripts;
   const named = scriptContext?.programs.find((one) => one[field] === wanted);
@@ -104,7 +107,7 @@ function sent({ scriptContext, server }: Call, field: 'name' | 'sha', wanted: st
   // A transaction always carries its sources. If several functions share a library, only the first entry has it.
   const source = scriptContext?.programs.find(({ sha }) => sha === named.sha)?.source ?? '';
   const program = cache.programOf(source);
-  if (program.sha !== named.sha) throw new Resend('source');
+  if (program.sha !== named.sha) throw new ResendRequest('source');
   cache.add(program, 'eval');
   return program;
 }

@@ -2,7 +2,8 @@
  * The function libraries of a ring, as one document that nodes exchange and merge
  * (`docs/internals/formats/functions.md`).
  *
- * 1. `merge` is commutative, associative and idempotent, so nodes that received the same changes in any order agree.
+ * 1. `mergeLibraries` is commutative, associative and idempotent, so nodes that received the same changes in any order
+ *    agree.
  * 2. For each library, the entry with the highest timestamp wins. In a tie a deletion wins, then the greater source.
  * 3. A deleted library stays as a tombstone, so that a node that was down does not restore it.
  */
@@ -27,7 +28,7 @@ export type LibrariesDocument = readonly LibraryEntry[];
 const HEAD = 'torc functions 1\n';
 
 /** Returns `own` itself if `other` has nothing newer. */
-export function merge(own: LibrariesDocument, other: LibrariesDocument): LibrariesDocument {
+export function mergeLibraries(own: LibrariesDocument, other: LibrariesDocument): LibrariesDocument {
   const entries = new Map(own.map((entry) => [entry.name, entry]));
   const newer = other.filter((entry) => wins(entry, entries.get(entry.name)));
   if (newer.length === 0) return own;

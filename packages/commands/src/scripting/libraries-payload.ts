@@ -5,11 +5,11 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { OPCODE } from '@torc/rdb/format';
-import { openPayload, sealPayload } from '@torc/rdb/payload';
-import { Input, OVERSIZED } from '@torc/rdb/read/input';
+import { parseDumpPayload, appendDumpTrailer } from '@torc/rdb/payload';
+import { Input, OVERSIZED_STRING } from '@torc/rdb/read/input';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { CommandAborted } from '../errors.ts';
-import { LIBRARIES_TOO_LARGE, MAX_DOCUMENT_BYTES } from './libraries.ts';
+import { LIBRARIES_TOO_LARGE, MAX_LIBRARIES_BYTES } from './libraries.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 
 const MALFORMED = 'ERR the payload has a malformed library';
@@ -20,13 +20,13 @@ export function encodePayload(sources: readonly string[]): Uint8Array {
     out.u8(OPCODE.library);
     out.string(latin1Bytes(source));
   }
-  return sealPayload(out);
+  return appendDumpTrailer(out);
 }
 
 /** Yields the sources one by one. Throws a `CommandAborted` if the payload is invalid or exceeds a limit. */
 export function* decodePayload(bytes: Uint8Array): Generator<string, void, void> {
-  if (bytes.length > MAX_DOCUMENT_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
-  const payload = openPayload(bytes);
+  if (bytes.length > MAX_LIBRARIES_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
+  const payload = parseDumpPayload(bytes);
   if (payload === undefined) throw new CommandAborted('ERR DUMP payload version or checksum are wrong');
   const input = new Input(MAX_SOURCE_BYTES);
   input.push(payload.value);
@@ -35,7 +35,7 @@ export function* decodePayload(bytes: Uint8Array): Generator<string, void, void>
     if (input.tryByte() !== OPCODE.library) throw new CommandAborted('ERR given type is not a function');
     const source = readSource(input);
     totalBytes += source.length;
-    if (totalBytes > MAX_DOCUMENT_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
+    if (totalBytes > MAX_LIBRARIES_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
     yield latin1Text(source);
   }
 }
@@ -44,7 +44,8 @@ function readSource(input: Input): Uint8Array {
   try {
     const source = input.tryString();
     if (source === undefined) throw new CommandAborted(MALFORMED);
-    if (source === OVERSIZED) throw new CommandAborted(`ERR a library may have at most ${MAX_SOURCE_BYTES} bytes`);
+    if (source === OVERSIZED_STRING)
+      throw new CommandAborted(`ERR a library may have at most ${MAX_SOURCE_BYTES} bytes`);
     return source;
   } catch (error) {
     throw error instanceof CodecError ? new CommandAborted(MALFORMED) : error;

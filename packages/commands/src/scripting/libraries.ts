@@ -14,19 +14,19 @@ import {
   encodeLibraries,
   type LibrariesDocument,
   type LibraryEntry,
-  merge,
+  mergeLibraries,
 } from './libraries-document.ts';
 import type { Program } from './lua/bridge.ts';
 
 /** The maximum size of all libraries, with tombstones. Published in `docs/reference/limits.md`. */
-export const MAX_DOCUMENT_BYTES: number = 4 * 1024 * 1024;
+export const MAX_LIBRARIES_BYTES: number = 4 * 1024 * 1024;
 
-export const LIBRARIES_TOO_LARGE: string = `ERR all libraries together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some`;
+export const LIBRARIES_TOO_LARGE: string = `ERR all libraries together must not exceed ${MAX_LIBRARIES_BYTES} bytes: delete some`;
 const NO_MAJORITY = 'UNAVAILABLE a majority of the nodes cannot be reached: the libraries were not changed';
 const NOT_CONFIRMED =
   'UNKNOWN this node has changed its libraries, but a majority of the nodes has not confirmed the change: it may be lost';
 
-export interface LibrariesParts {
+export interface LibrariesOptions {
   readonly wallMs: () => number;
   readonly stored?: LibrariesDocument | undefined;
   /** Resolves when the encoded libraries are durable. If omitted, they are kept only in memory. */
@@ -42,7 +42,7 @@ type Exchange = Pick<DocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajor
 
 export class Libraries implements DocumentReplica {
   bytes: Uint8Array;
-  readonly #parts: LibrariesParts;
+  readonly #parts: LibrariesOptions;
   #document: LibrariesDocument;
   /** Maps the name of each function, in lower case, to its library. */
   #owners = new Map<string, LibraryEntry>();
@@ -50,7 +50,7 @@ export class Libraries implements DocumentReplica {
   #exchange: Exchange | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: LibrariesParts) {
+  constructor(parts: LibrariesOptions) {
     this.#parts = parts;
     this.#document = parts.stored ?? [];
     this.bytes = encodeLibraries(this.#document);
@@ -114,7 +114,7 @@ export class Libraries implements DocumentReplica {
   }
 
   merge(bytes: Uint8Array): Promise<void> {
-    return this.#inOrder(() => this.#adopt(merge(this.#document, decodeLibraries(bytes))));
+    return this.#inOrder(() => this.#adopt(mergeLibraries(this.#document, decodeLibraries(bytes))));
   }
 
   /** Resolves when no write is in progress. */
@@ -131,8 +131,8 @@ export class Libraries implements DocumentReplica {
     await this.#inOrder(() => {
       const stamp = this.#document.reduce((least, entry) => Math.max(least, entry.stamp + 1), this.#parts.wallMs());
       const edits = plan().map((edit) => ({ ...edit, stamp: Math.floor(stamp) }));
-      const document = merge(this.#document, edits);
-      if (edits.some(({ source }) => source !== '') && encodeLibraries(document).length > MAX_DOCUMENT_BYTES) {
+      const document = mergeLibraries(this.#document, edits);
+      if (edits.some(({ source }) => source !== '') && encodeLibraries(document).length > MAX_LIBRARIES_BYTES) {
         throw new CommandAborted(LIBRARIES_TOO_LARGE);
       }
       return this.#adopt(document);

@@ -8,17 +8,17 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import { MAX_CHANGE_BYTES, TooManyChanges } from '@torc/node/store/running-command';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { loggedDenial } from '../acl/access-check.ts';
-import { CommandNeeds } from '../acl/command-needs.ts';
+import { checkAndLogDenial } from '../acl/access-check.ts';
+import { CommandPermissions } from '../acl/command-permissions.ts';
 import type { Account, Denial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { CommandAborted, failureText, isNodeRefusal, needsUpgrade } from '../errors.ts';
-import { blockingCommand, blockingFlush } from '../held-keys.ts';
-import { KEY_IS_HELD } from '../restart.ts';
-import { ScriptUse } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase } from '../routing/shared-arc.ts';
+import { CommandAborted, failureText, isNodeWideRefusal, upgradeNeededError } from '../errors.ts';
+import { conflictingCommandHold, conflictingFlushHold } from '../held-keys.ts';
+import { RESTART_KEY_HELD } from '../restart.ts';
+import { ScriptSlotTracker } from '../routing/multi-slot-use.ts';
+import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import type { ResolvedScript } from './invocation.ts';
 import type { CommandRequest } from './lua/bridge.ts';
@@ -35,7 +35,7 @@ const DENIALS: Readonly<Record<Denial['reason'], string>> = {
 const NO_WORDS: readonly string[] = [];
 
 /** The error reply for a script that has exceeded a limit. */
-export function overLimit(problem: string): CommandAborted {
+export function scriptLimitError(problem: string): CommandAborted {
   return new CommandAborted(`ERR ${problem}; the script was stopped, and nothing was written`);
 }
 
@@ -54,7 +54,7 @@ export class ScriptCommands {
   readonly reply: ReplyBuffer;
   readonly #outer: Call;
   readonly #scope: ScriptScope | undefined;
-  readonly #use: ScriptUse | undefined;
+  readonly #use: ScriptSlotTracker | undefined;
   readonly #isReadOnly: boolean;
 
   /** `outer` is the call of the script itself. */
@@ -68,13 +68,13 @@ export class ScriptCommands {
     this.#outer = outer;
     this.call = call;
     this.#scope = scopeOf(outer);
-    this.#use = ScriptUse.of(outer, script);
+    this.#use = ScriptSlotTracker.of(outer, script);
     this.#isReadOnly = script.isReadOnly;
   }
 
   /**
    * Returns the command of a request. The caller must run it on `call`, and then call `end`. Returns `undefined` if the
-   * reply is in `reply` already. Throws a `CommandAborted` or a `Restart`.
+   * reply is in `reply` already. Throws a `CommandAborted` or a `RestartSignal`.
    */
   begin({ kind, words, protocol }: CommandRequest): Command | undefined {
     const { call } = this;
@@ -105,7 +105,7 @@ export class ScriptCommands {
     const { call } = this;
     const { failure, keyspace } = call;
     if (command.writes && (failure instanceof TooManyChanges || keyspace.pendingBytes > MAX_CHANGE_BYTES)) {
-      throw overLimit(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
+      throw scriptLimitError(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
     }
     if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
@@ -128,7 +128,7 @@ export class ScriptCommands {
   #check(command: Command | undefined): void {
     const { args, db, reply, session } = this.call;
     if (command === undefined) return reply.error('ERR Invalid command passed to redis.acl_check_cmd()');
-    const isDenied = session.account?.rights.denial(new CommandNeeds(command, args, db)) !== undefined;
+    const isDenied = session.account?.rights.denial(new CommandPermissions(command, args, db)) !== undefined;
     reply.integer(isDenied ? 0 : 1);
   }
 
@@ -136,7 +136,7 @@ export class ScriptCommands {
     const { call } = this;
     if (!arityFits(command, call.args.count)) return 'Wrong number of args calling Redis command from script';
     if (!command.runsInScripts) return 'This Redis command is not allowed from script';
-    const denial = call.session.account && loggedDenial(call, call.session.account, command, call.db);
+    const denial = call.session.account && checkAndLogDenial(call, call.session.account, command, call.db);
     if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
     const hasEffects = command.writes || command.publishes === true;
     if (hasEffects && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
@@ -151,17 +151,18 @@ export class ScriptCommands {
     const { call } = this;
     const feature = command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-    if (outdated !== undefined) throw new CommandAborted(needsUpgrade(command, outdated));
+    if (outdated !== undefined) throw new CommandAborted(upgradeNeededError(command, outdated));
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
     const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
-    if (mayWait && (blockingFlush(call) ?? blockingCommand(call, command)) !== undefined) throw KEY_IS_HELD;
+    if (mayWait && (conflictingFlushHold(call) ?? conflictingCommandHold(call, command)) !== undefined)
+      throw RESTART_KEY_HELD;
   }
 }
 
 /** Returns the account whose rules apply to a script, or `undefined` if its caller may do everything. */
 export function accountOf({ scriptContext, server, session }: Call): Account | undefined {
-  if (scriptContext === undefined) return session.isChecked ? session.account : undefined;
+  if (scriptContext === undefined) return session.needsAclCheck ? session.account : undefined;
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);
 }
 
@@ -178,5 +179,5 @@ function needsAllKeys(call: Call, { begin, mayQueue, onRing, readsEngine }: Comm
 }
 
 function isNodeFailure(failure: unknown): boolean {
-  return isNodeRefusal(failure) || failure instanceof DamageError || failure instanceof DiskError;
+  return isNodeWideRefusal(failure) || failure instanceof DamageError || failure instanceof DiskError;
 }

@@ -1,13 +1,13 @@
 /** The keys that a script may use on a ring: those of one slot, or of one unsharded database. */
-import { positionOf, slotOf } from '@torc/base/position';
-import { isUnsharded, type LeaderApi } from '@torc/node/request';
-import type { HoldScope } from '@torc/node/store/hold';
+import { ringPositionOf, slotOf } from '@torc/base/position';
+import { isUnsharded, type RouterApi } from '@torc/node/request';
+import type { HoldScope } from '@torc/node/store/key-hold';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { Resend } from '../routing/script-context.ts';
-import { orUnshard, OTHER_PLACES, unroutable } from '../routing/shared-arc.ts';
+import { ResendRequest } from '../routing/script-context.ts';
+import { withUnshardAdvice, CROSS_DATABASE, unroutableError } from '../routing/shared-hash-range.ts';
 import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
 const OTHER_SLOT =
@@ -29,12 +29,12 @@ export function holdScopeOf(call: Call): HoldScope {
 
 export class ScriptScope implements HoldScope {
   readonly partition: number;
-  readonly #leaders: LeaderApi;
+  readonly #leaders: RouterApi;
   readonly #position: number;
   readonly #isGuess: boolean;
 
   /** For `position` and `isGuess`, see `ScriptContext`. */
-  constructor(leaders: LeaderApi, partition: number, position: number, isGuess: boolean) {
+  constructor(leaders: RouterApi, partition: number, position: number, isGuess: boolean) {
     this.partition = partition;
     this.#leaders = leaders;
     this.#position = position;
@@ -62,12 +62,12 @@ export class ScriptScope implements HoldScope {
   #requireKey(bucket: number, position: number): void {
     const leaders = this.#leaders;
     if (this.covers(bucket, position) && leaders.admits(this.partition, bucket)) return;
-    if (!this.covers(bucket, this.#position)) throw new CommandAborted(OTHER_PLACES);
-    if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutable(leaders, bucket));
-    throw this.#isGuess ? new Resend(position) : new CommandAborted(orUnshard(OTHER_SLOT, bucket));
+    if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE);
+    if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
+    throw this.#isGuess ? new ResendRequest(position) : new CommandAborted(withUnshardAdvice(OTHER_SLOT, bucket));
   }
 }
 
 function positionAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
-  return positionOf(bytes, starts[arg] as number, ends[arg] as number);
+  return ringPositionOf(bytes, starts[arg] as number, ends[arg] as number);
 }

@@ -1,11 +1,11 @@
 /** SCRIPT: manages the script cache, and kills long scripts. On a ring it does so on all nodes that can be reached. */
-import { SCRIPTS } from '@torc/base/ports/transport';
+import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { answerError, type Render } from '../render.ts';
-import type { Container, Subcommand } from '../table/row.ts';
+import { renderError, type ReplyRenderer } from '../render.ts';
+import type { ContainerRow, Subcommand } from '../table/row.ts';
 import { sourceAt } from './invocation.ts';
 
 const NO_SOURCE = new Uint8Array(0);
@@ -22,7 +22,7 @@ export const kill: Subcommand = {
   }),
 };
 
-export const script: Container = {
+export const script: ContainerRow = {
   name: 'script',
   since: '2.6.0',
   summary: 'Manages Lua scripts.',
@@ -34,7 +34,7 @@ export const script: Container = {
       summary: 'Compiles a script, adds it to the cache of every node, and returns its SHA-1.',
       complexity: 'O(N)',
       syntax: 'script',
-      needsFeature: SCRIPTS,
+      needsFeature: FEATURE_SCRIPTS,
       ...onAllNodes('load', (call) => {
         const { sha } = call.server.scripts.add(sourceAt(call, 2), 'load');
         return () => (reply) => reply.text(sha);
@@ -78,18 +78,18 @@ export function isFlushMode(call: Call): boolean {
 /** Builds a subcommand from `runHere`, which does this node's part and returns a function that makes the reply. */
 function onAllNodes(
   action: ScriptAction,
-  runHere: (call: Call) => (hasKilledElsewhere: boolean) => Render,
+  runHere: (call: Call) => (hasKilledElsewhere: boolean) => ReplyRenderer,
 ): Pick<Subcommand, 'run' | 'onRing'> {
   return {
     run: (call) => runHere(call)(false)(call.reply),
-    async onRing(call, ring): Promise<Render> {
+    async onRing(call, ring): Promise<ReplyRenderer> {
       try {
         const renderOf = runHere(call);
         return renderOf(await ring.scripts.send(action, action === 'load' ? call.copy(2) : NO_SOURCE));
       } catch (error) {
         // Inside a transaction, only this command may fail.
         if (!(error instanceof CommandAborted)) throw error;
-        return answerError(error.message);
+        return renderError(error.message);
       }
     },
   };

@@ -6,7 +6,7 @@ import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import type { Catalog } from '../acl/catalog.ts';
 import type { CommandArgs } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
-import { Callers } from './callers.ts';
+import { CallerAclCodec } from './caller-acl-codec.ts';
 import { Libraries } from './libraries.ts';
 import type { Program, ScriptWorkers } from './lua/bridge.ts';
 import { Interpreter, MAX_SOURCE_BYTES } from './lua/interpreter.ts';
@@ -14,7 +14,7 @@ import type { FunctionInfo } from './lua/registration.ts';
 import { libraryName, ProgramError } from './lua/shebang.ts';
 import { ScriptCache } from './script-cache.ts';
 
-export interface ScriptsParts {
+export interface ScriptingOptions {
   readonly clock: Clock;
   readonly holds: KeyHolds;
   readonly catalog: () => Catalog;
@@ -31,10 +31,10 @@ export interface RunningFunction {
 }
 
 /** The methods that compile a program throw a `CommandAborted` if it is invalid. */
-export class Scripts {
+export class ScriptingState {
   readonly cache: ScriptCache = new ScriptCache();
   readonly libraries: Libraries;
-  readonly callers: Callers;
+  readonly callers: CallerAclCodec;
   readonly workers: ScriptWorkers | undefined;
   /** In the order in which the calls began. */
   readonly runningFunctions: Set<RunningFunction> = new Set();
@@ -42,9 +42,9 @@ export class Scripts {
   readonly #holds: KeyHolds;
   #interpreter: Interpreter | undefined;
 
-  constructor({ clock, holds, catalog, workers, libraries }: ScriptsParts) {
+  constructor({ clock, holds, catalog, workers, libraries }: ScriptingOptions) {
     this.libraries = libraries ?? new Libraries({ wallMs: () => clock.wallMs() });
-    this.callers = new Callers(catalog);
+    this.callers = new CallerAclCodec(catalog);
     this.workers = workers;
     this.#clock = clock;
     this.#holds = holds;

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import type { LongRunContext } from '../command.ts';
 import { invocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { WorkerRun } from './lua/bridge.ts';
-import { overLimit, ScriptCommands } from './script-commands.ts';
+import { scriptLimitError, ScriptCommands } from './script-commands.ts';
 
 /** Runs the script whose arguments are in `run.call`, and appends its reply. If it throws, its writes are dropped. */
 export async function runInWorker(run: LongRunContext, command: ScriptCommand): Promise<void> {
@@ -43,7 +43,7 @@ async function serve(run: LongRunContext, worker: WorkerRun, commands: ScriptCom
     run.requireHold();
     assert(step !== undefined, 'a worker is stopped only when its hold ends');
     if (step.kind === 'reply') return step.reply;
-    if (step.kind === 'limit') throw overLimit(step.problem);
+    if (step.kind === 'limit') throw scriptLimitError(step.problem);
     const command = commands.begin(step);
     if (command === undefined) continue;
     await run.nested(commands.call, command);

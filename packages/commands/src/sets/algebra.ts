@@ -4,11 +4,11 @@ import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openSources, replySpan } from '../collection-access.ts';
-import { prependHeader } from '../elements/late-header.ts';
+import { prependHeader } from '../collection-reads/prepend-header.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { DistinctReply } from './distinct-reply.ts';
@@ -48,19 +48,19 @@ function* unite(sources: Sources, emit: Emit): Steps {
 
 /** Emits up to `limit` members of a set: those that are in all `others` if `isIn`, else those that are in none. */
 function* filter({ map }: MemberSet, others: readonly MemberSet[], isIn: boolean, emit: Emit, limit: number): Steps {
-  const pace = new Pace();
+  const pace = new YieldPacer();
   let left = limit;
   for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
     const member = map.field();
     let passed = 0;
     for (; passed < others.length && (others[passed] as MemberSet).has(member) === isIn; passed += 1) {
-      if (pace.endsStep(member.length)) yield;
+      if (pace.shouldYield(member.length)) yield;
     }
     if (passed === others.length) {
       emit(member);
       left -= 1;
     }
-    if (pace.endsStep(member.length)) yield;
+    if (pace.shouldYield(member.length)) yield;
   }
 }
 
@@ -78,7 +78,7 @@ function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
     summary: `Returns ${result}.`,
     complexity,
     syntax: 'key ...',
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const distinct = repeats ? new DistinctReply(call) : undefined;
       let count = 0;
       yield* walk(yield* lookUpSources(call, 1), (member) => {
@@ -101,7 +101,7 @@ function storeRow({ name, result, complexity, walk }: Operation): Row {
     summary: `Stores ${result}, and returns their number.`,
     complexity,
     syntax: 'destination:key key ...',
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const sources = yield* lookUpSources(call, 2);
       const isNew = !readKey(call, 1);
       const destination = newSet(call, 1);
@@ -125,7 +125,7 @@ const sintercard: Row = {
   summary: 'Returns the number of members that are in all given sets.',
   complexity: PROBING,
   syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply } = call;
     const keyCount = call.int64(1);
     if (keyCount === undefined || keyCount < 1) return reply.error('ERR numkeys should be greater than 0');

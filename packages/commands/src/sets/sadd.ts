@@ -1,19 +1,19 @@
 /** The commands that add and remove the members of a set. */
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, elementSpan, notifyChange, replySpan } from '../collection-access.ts';
-import { requireReplyRoom } from '../elements/random-picks.ts';
-import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { requireReplyFits } from '../collection-reads/random-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
 import { removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
 import { newSet, openSet } from './set-access.ts';
 import { replyMembers } from './smembers.ts';
 
-const ADDITIONS: Batches<MemberSet> = {
+const ADDITIONS: ArgumentBatches<MemberSet> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -39,7 +39,7 @@ const sadd: Row = {
   run: (call) => runBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
 };
 
-const REMOVALS: Batches<MemberSet> = {
+const REMOVALS: ArgumentBatches<MemberSet> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -96,7 +96,7 @@ const spop: Row = {
   tips: ['nondeterministic_output'],
   summary: 'Removes and returns random members of a set.',
   syntax: 'key [count:integer]',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     if (call.args.count > 3) return call.reply.error(SYNTAX_ERROR);
     if (call.args.count === 3) return yield* popMany(call);
     const set = openSet(call, 1);
@@ -118,11 +118,11 @@ function* popMany(call: Call): Steps {
     if (removeKey(call, 1)) notify(call, 'del', 1);
     return;
   }
-  requireReplyRoom(Number(count));
+  requireReplyFits(Number(count));
   reply.set(Number(count));
   for (let popped = 1; popped <= count; popped += 1) {
     popMember(call, set);
-    if (popped % STEP_ENTRIES === 0) yield;
+    if (popped % ENTRIES_PER_YIELD === 0) yield;
   }
   notify(call, 'spop', 1);
 }

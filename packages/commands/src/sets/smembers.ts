@@ -1,13 +1,18 @@
 /** The commands that read one set. */
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
-import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
-import { pickCountAt, replyOnePick, replyPicks, requireReplyRoom } from '../elements/random-picks.ts';
-import { VisibleEntries } from '../elements/visible-entries.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
+import {
+  randomCountAt,
+  replyRandomEntry,
+  replyRandomEntries,
+  requireReplyFits,
+} from '../collection-reads/random-entries.ts';
+import { LiveEntries } from '../collection-reads/live-entries.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { parseInt64 } from '../values/int64.ts';
@@ -32,7 +37,7 @@ const sismember: Row = {
   run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argSpan(call, 2)) === true ? 1 : 0),
 };
 
-const MEMBERSHIPS: Batches<MemberSet | undefined> = {
+const MEMBERSHIPS: ArgumentBatches<MemberSet | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -64,7 +69,7 @@ const smembers: Row = {
   tips: ['nondeterministic_output_order'],
   summary: 'Returns all members of a set.',
   complexity: 'O(N)',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const set = lookUpSet(call, 1);
     if (set === undefined) call.reply.set(0);
     else yield* replyMembers(call, set);
@@ -72,9 +77,9 @@ const smembers: Row = {
 };
 
 export function replyMembers({ reply }: Call, { map }: MemberSet): Steps {
-  requireReplyRoom(map.count);
+  requireReplyFits(map.count);
   reply.set(map.count);
-  return new VisibleEntries(map).each(() => replySpan(reply, map.field()));
+  return new LiveEntries(map).each(() => replySpan(reply, map.field()));
 }
 
 const srandmember: Row = {
@@ -84,15 +89,17 @@ const srandmember: Row = {
   summary: 'Returns random members of a set. With a negative count, they may repeat.',
   complexity: 'O(log N) per member',
   syntax: 'key [count:integer]',
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply } = call;
     if (args.count > 3) return reply.error(SYNTAX_ERROR);
-    const count = args.count === 3 ? clampToSafe(pickCountAt(call, 2)) : undefined;
+    const count = args.count === 3 ? clampToSafe(randomCountAt(call, 2)) : undefined;
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return count === undefined ? reply.null() : reply.array(0);
-    const members = new VisibleEntries(map);
+    const members = new LiveEntries(map);
     const write = () => replySpan(reply, map.field());
-    yield* count === undefined ? replyOnePick(call, members, write) : replyPicks(call, members, count, 1, write);
+    yield* count === undefined
+      ? replyRandomEntry(call, members, write)
+      : replyRandomEntries(call, members, count, 1, write);
   }),
 };
 
@@ -105,7 +112,7 @@ const sscan: Row = {
   summary: 'Returns a page of the members of a set, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: SCAN_SYNTAX,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const scan = new ElementScan(call);
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return scan.replyEmpty();
@@ -115,8 +122,8 @@ const sscan: Row = {
     };
     yield* scan.replyPage(map, write, () => {
       const { bytes, start, end } = map.field();
-      if (map.count <= COMPACT.elements) return end - start <= COMPACT.elementBytes;
-      return map.count <= COMPACT.integers && parseInt64(bytes, start, end) !== undefined;
+      if (map.count <= COMPACT_LIMITS.elements) return end - start <= COMPACT_LIMITS.elementBytes;
+      return map.count <= COMPACT_LIMITS.integers && parseInt64(bytes, start, end) !== undefined;
     });
   }),
 };

@@ -1,25 +1,26 @@
 /**
- * Runs a command, transaction or script in slices, over many event-loop turns, on held keys (`@torc/node/store/hold`).
+ * Runs a command, transaction or script in slices, over many event-loop turns, on held keys
+ * (`@torc/node/store/key-hold`).
  *
  * Nothing is visible until the run has ended. Its command is then executed again, like a command whose keys have been
  * loaded, and that execution applies the writes and writes the reply. Only this last entry carries the command's
  * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
  */
-import type { Hold, HoldEnd } from '@torc/node/store/hold';
+import type { KeyHold, HoldEndReason } from '@torc/node/store/key-hold';
 import { PageBuilder } from '@torc/node/store/page-builder';
 import { sleep } from '@torc/node/time/sleep';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { Call } from '../call.ts';
-import type { Command, LongRunContext, LongWork, Prepared } from '../command.ts';
-import { CommandAborted, failureText, isNodeRefusal } from '../errors.ts';
-import { waitForWrite } from '../key-access.ts';
+import type { Command, LongRunContext, LongRunWork, Preparation } from '../command.ts';
+import { CommandAborted, failureText, isNodeWideRefusal } from '../errors.ts';
+import { holdReplyForWrite } from '../key-access.ts';
 import { loadKeys } from '../load-keys.ts';
 import { RETRY } from '../restart.ts';
-import { requireDeliverable } from '../routing/forwarded-reply.ts';
-import { fail, startCommand } from '../run-command.ts';
+import { requireForwardableReply } from '../routing/forwarded-reply.ts';
+import { replyWithFailure, runOrThrow } from '../run-command.ts';
 import { Session } from '../session.ts';
-import { leadingKeys } from '../table/keys.ts';
+import { firstKeysOf } from '../table/keys.ts';
 import type { Steps } from './sliced.ts';
 
 /** A slice ends after this time, or after this many commands and yields. */
@@ -32,7 +33,7 @@ const MAX_SCRIPT_MS = 60_000;
 /** How long the keys stay held after the run has ended, if its client has gone or cannot take the reply yet. */
 const COLLECT_MS = { exclusive: 100, shared: 1000 };
 
-const END_REPLIES: Readonly<Partial<Record<HoldEnd, string>>> = {
+const END_REPLIES: Readonly<Partial<Record<HoldEndReason, string>>> = {
   killed: 'ERR Script killed by user with SCRIPT KILL; nothing was written',
   'timed-out': `ERR the script ran for more than ${MAX_SCRIPT_MS / 1000} seconds; it was stopped, and nothing was written`,
   stopped: 'STOPPED the node is stopping: the command was interrupted, and nothing was written',
@@ -43,8 +44,8 @@ const HOLD_ENDED = new Error('the hold of a long run has ended');
 
 export class LongRun implements LongRunContext {
   readonly call: Call;
-  readonly hold: Hold;
-  readonly #work: LongWork;
+  readonly hold: KeyHold;
+  readonly #work: LongRunWork;
   /** The simulator makes slices tiny, so that faults can fall between them. */
   readonly #isTiny: boolean;
   readonly #keepsKilledWrites: boolean;
@@ -52,14 +53,14 @@ export class LongRun implements LongRunContext {
   #sliceMs = 0;
   #sliceSteps = 0;
 
-  constructor(outer: Call, work: LongWork) {
+  constructor(outer: Call, work: LongRunWork) {
     const { node, partition, server } = outer;
     const { scope, isReadOnly = false } = work;
     const session = new Session(new ReplyBuffer(), outer.session.id, outer.session.address);
     session.reply.protocol = outer.reply.protocol;
     session.db = outer.db;
     session.account = outer.session.account;
-    session.isChecked = outer.session.isChecked;
+    session.needsAclCheck = outer.session.needsAclCheck;
     this.#work = work;
     this.hold = node.holds.open({ partition: outer.ringHost === undefined ? undefined : partition, scope, isReadOnly });
     this.call = new Call(server, session, outer.args);
@@ -71,7 +72,7 @@ export class LongRun implements LongRunContext {
     node.probe.reached(this.hold.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
   }
 
-  async complete(): Promise<Prepared> {
+  async complete(): Promise<Preparation> {
     const { hold } = this;
     const { clock } = this.call.server;
     // Let the abandoned execution end first.
@@ -97,7 +98,7 @@ export class LongRun implements LongRunContext {
   async command(command: Command): Promise<void> {
     this.#builder = new PageBuilder(this.call.node, this.call.server.clock, this.hold, this.#isTiny);
     await this.#execute(this.call, command);
-    if (command.opensCollections === true && command.writes) requireDeliverable(this.call);
+    if (command.opensCollections === true && command.writes) requireForwardableReply(this.call);
   }
 
   async nested(call: Call, command: Command): Promise<void> {
@@ -107,10 +108,10 @@ export class LongRun implements LongRunContext {
     try {
       await this.#execute(call, command);
     } catch (error) {
-      if (failureText(error) === undefined || isNodeRefusal(error)) throw error;
+      if (failureText(error) === undefined || isNodeWideRefusal(error)) throw error;
       rollBack();
       outbox.truncate(size);
-      fail(call, command, error);
+      replyWithFailure(call, command, error);
     }
   }
 
@@ -142,7 +143,7 @@ export class LongRun implements LongRunContext {
       if (!(error instanceof NeedsDisk)) throw error;
       call.reply.truncate(call.replyBegin);
       outbox.truncate(size);
-      await loadKeys(call, leadingKeys(command, call));
+      await loadKeys(call, firstKeysOf(command, call));
       rest = call.node.withLoaded(begin);
     }
     if (rest !== undefined) await this.steps(rest);
@@ -180,7 +181,7 @@ export class LongRun implements LongRunContext {
     this.#sliceSteps = 0;
   }
 
-  #interrupted(): Prepared {
+  #interrupted(): Preparation {
     const text = END_REPLIES[this.hold.end ?? 'outdated'];
     if (text === undefined) return RETRY;
     if (!this.#keepsKilledWrites) return { failure: new CommandAborted(text) };
@@ -200,7 +201,7 @@ export class LongRun implements LongRunContext {
       const outcome = this.hold.apply();
       if (outcome === 'outdated') return false;
       call.waitBatch = waitBatch;
-      if (outcome === 'written') waitForWrite(call);
+      if (outcome === 'written') holdReplyForWrite(call);
     } finally {
       this.hold.close('released');
     }
@@ -216,7 +217,7 @@ function deferredSteps(call: Call, command: Command): Steps | undefined {
   let steps: Steps | undefined;
   call.deferSteps = (deferred) => (steps = deferred);
   try {
-    startCommand(call, command);
+    runOrThrow(call, command);
   } finally {
     call.deferSteps = undefined;
   }

@@ -8,8 +8,8 @@
  * `call.view` or shared buffers.
  */
 import type { Call } from '../call.ts';
-import { RUNS_LONG, TURN_IS_OVER } from '../restart.ts';
-import { MAX_LEADING_KEYS } from '../table/keys.ts';
+import { RESTART_IN_SLICES, RESTART_NEXT_TURN } from '../restart.ts';
+import { MAX_INSPECTED_KEYS } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
 
 export type Steps<Result = void> = Generator<void, Result, void>;
@@ -20,15 +20,15 @@ const MAX_INLINE_YIELDS = 1024;
 const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 
 /** A command or transaction with more arguments runs long: it may have too many keys to load from disk in advance. */
-export const MAX_INLINE_ARGUMENTS: number = MAX_LEADING_KEYS;
+export const MAX_INLINE_ARGUMENTS: number = MAX_INSPECTED_KEYS;
 
 /** The cost of the work between two yields, in the units of `WorkBudget`. */
-export const YIELD_UNITS = 4;
+export const WORK_UNITS_PER_YIELD = 4;
 
 /** The same cost as a size, for `announceBusy`. */
 const YIELD_BYTES = 4096;
 
-export function sliced(steps: (call: Call) => Steps): Pick<Row, 'run'> {
+export function runsInSlices(steps: (call: Call) => Steps): Pick<Row, 'run'> {
   return { run: (call) => runSteps(call, steps(call)) };
 }
 
@@ -41,33 +41,33 @@ export function runSteps(call: Call, steps: Steps): void {
   while (steps.next().done !== true) node.announceBusy(YIELD_BYTES);
 }
 
-/** Counts work of the current run. Throws a `Restart` if the run must not go on in this turn. */
-export function spend({ node }: Call, units: number): void {
+/** Counts work of the current run. Throws a `RestartSignal` if the run must not go on in this turn. */
+export function spendWorkBudget({ node }: Call, units: number): void {
   const verdict = node.workBudget.spend(units);
-  if (verdict !== 'within') throw verdict === 'long' ? RUNS_LONG : TURN_IS_OVER;
+  if (verdict !== 'within') throw verdict === 'long' ? RESTART_IN_SLICES : RESTART_NEXT_TURN;
 }
 
 function runWithinBudget(call: Call, steps: Steps): void {
   const { keyspace, node } = call;
-  if (call.args.count > MAX_INLINE_ARGUMENTS) throw RUNS_LONG;
+  if (call.args.count > MAX_INLINE_ARGUMENTS) throw RESTART_IN_SLICES;
   const pagesBefore = node.pageLookups;
   const bytesBefore = keyspace.pendingBytes;
   if (steps.next().done === true) return;
-  if (node.probe.cruel('command-runs-long')) throw RUNS_LONG;
+  if (node.probe.cruel('command-runs-long')) throw RESTART_IN_SLICES;
   node.workBudget.begin();
   try {
     let countedPages = pagesBefore;
     let yields = 0;
     do {
       const { pageLookups } = node;
-      spend(call, YIELD_UNITS + pageLookups - countedPages);
+      spendWorkBudget(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
       countedPages = pageLookups;
       yields += 1;
       const isLong =
         yields > MAX_INLINE_YIELDS ||
         pageLookups - pagesBefore > MAX_INLINE_PAGES ||
         keyspace.pendingBytes - bytesBefore > MAX_INLINE_BYTES;
-      if (isLong) throw RUNS_LONG;
+      if (isLong) throw RESTART_IN_SLICES;
     } while (steps.next().done !== true);
   } finally {
     node.workBudget.end();

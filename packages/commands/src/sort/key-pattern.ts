@@ -3,17 +3,17 @@
  * after the `*`, it names a field of a hash. `#` stands for the element itself. All text has one character per byte.
  */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { HASH, STRING } from '@torc/base/record/value-type';
 import { Span } from '@torc/collections/pages/span';
 import { argsFrom } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, openAnyCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
-import { openedHash } from '../hashes/hash-access.ts';
+import { wrapHash } from '../hashes/hash-access.ts';
 import { countLookup } from '../key-access.ts';
-import { noteSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, orUnshard } from '../routing/shared-arc.ts';
+import { recordSortPattern } from '../routing/multi-slot-use.ts';
+import { isUnshardedDatabase, withUnshardAdvice } from '../routing/shared-hash-range.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
@@ -39,8 +39,8 @@ export class KeyPattern {
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
     this.#field = hasField ? Span.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (!staysInSlot(call, this.#prefix)) {
-      if (!isUnshardedDatabase(call, call.db)) throw new CommandAborted(orUnshard(OTHER_SLOT, call.db));
-      noteSortPattern(call, pattern);
+      if (!isUnshardedDatabase(call, call.db)) throw new CommandAborted(withUnshardAdvice(OTHER_SLOT, call.db));
+      recordSortPattern(call, pattern);
     }
     this.#lookup = call.nested(call.args, call.db);
   }
@@ -60,7 +60,7 @@ export class KeyPattern {
     if (!live) return undefined;
     if (this.#field === undefined) return type === STRING ? latin1Text(bytes, valueStart, valueEnd) : undefined;
     const value =
-      collection !== undefined && type === HASH ? openedHash(lookup, 0, collection, nowMs).get(this.#field) : undefined;
+      collection !== undefined && type === HASH ? wrapHash(lookup, 0, collection, nowMs).get(this.#field) : undefined;
     return value === undefined ? undefined : textOf(value);
   }
 }
@@ -72,8 +72,8 @@ export function textOf({ bytes, start, end }: Span): string {
 /** Whether all keys that start with `prefix` have the hash tag of the key in argument 1. */
 function staysInSlot(call: Call, prefix: string): boolean {
   const { bytes, start, end } = argSpan(call, 1);
-  const position = positionOf(bytes, start, end);
+  const position = ringPositionOf(bytes, start, end);
   const open = prefix.indexOf('{');
   const hasTag = open >= 0 && prefix.indexOf('}', open) > open + 1;
-  return hasTag && positionOf(latin1Bytes(prefix), 0, prefix.length) === position;
+  return hasTag && ringPositionOf(latin1Bytes(prefix), 0, prefix.length) === position;
 }

@@ -2,7 +2,7 @@
 import { LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Span } from '@torc/collections/pages/span';
 import type { Cursor } from '@torc/collections/tree/cursor';
-import { ELEMENTS } from '@torc/collections/types/list';
+import { ELEMENTS_TREE } from '@torc/collections/types/list';
 import { MemberSet } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import type { Call } from '../call.ts';
@@ -25,7 +25,7 @@ export function openSortSource(call: Call): SortSource | undefined {
   countLookup(call, 1, live);
   if (!live) return undefined;
   if (collection !== undefined && type === LIST) {
-    const tree = collection.tree(ELEMENTS);
+    const tree = collection.tree(ELEMENTS_TREE);
     const cursor = tree.cursor();
     return { count: tree.count, isOrdered: true, readFrom: (rank) => reader(cursor, rank, () => cursor.value()) };
   }

@@ -1,16 +1,16 @@
 /** SORT and SORT_RO. */
 import { latin1Bytes } from '@torc/base/bytes';
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { Span } from '@torc/collections/pages/span';
 import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
-import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { SortOptions } from './sort-options.ts';
 import { openSortSource } from './sort-source.ts';
@@ -31,14 +31,14 @@ function sharedTraits(mayStore: boolean): Omit<Row, 'name' | 'since' | 'summary'
     categories: ['set', 'sortedset', 'list', 'dangerous'],
     complexity: 'O(N log N)',
     opensCollections: true,
-    needsFeature: COLLECTIONS,
+    needsFeature: FEATURE_COLLECTIONS,
     // A pipeline orders commands by their declared keys, which do not include those of patterns.
     comesAfterAll: (args) => new SortOptions(args, mayStore).patternOption !== undefined,
     patternRefusal(args) {
       const option = new SortOptions(args, mayStore).patternOption;
       return option && `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
     },
-    ...sliced((call) => runSort(call, new SortOptions(call.args, mayStore))),
+    ...runsInSlices((call) => runSort(call, new SortOptions(call.args, mayStore))),
   };
 }
 
@@ -81,7 +81,7 @@ function* replyValues({ reply }: Call, values: Values): Steps {
   for (const [index, value] of values.entries()) {
     if (value === undefined) reply.null();
     else reply.byteString(value);
-    if ((index + 1) % STEP_ENTRIES === 0) yield;
+    if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
   }
 }
 
@@ -93,11 +93,11 @@ function* storeValues(call: Call, arg: number, values: Values): Steps {
   }
   if (!readKey(call, arg)) notify(call, 'new', arg);
   const list = newCollection(call, arg, LIST_SHAPE);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (const value of values) {
     const element = Span.of(latin1Bytes(value ?? ''));
     pushElement(list, 'right', element);
-    if (pace.endsStep(element.length)) yield;
+    if (pace.shouldYield(element.length)) yield;
   }
   notify(call, 'sortstore', arg);
   call.reply.integer(values.length);

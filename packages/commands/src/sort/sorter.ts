@@ -1,6 +1,6 @@
 /** Computes the result of one SORT in memory, within limits. Elements and values have one character per byte. */
 import type { Call } from '../call.ts';
-import { STEP_ENTRIES } from '../elements/visible-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
 import { CommandAborted } from '../errors.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import { KeyPattern, textOf } from './key-pattern.ts';
@@ -26,7 +26,7 @@ export class Sorter {
   readonly #by: KeyPattern | undefined;
   readonly #gets: readonly KeyPattern[];
   /** Whether even the order of an unsorted set must be the same on every server, as in Redis. */
-  readonly #mustRepeat: boolean;
+  readonly #mustBeDeterministic: boolean;
   #usedBytes = 0;
   #steps = 0;
 
@@ -34,7 +34,7 @@ export class Sorter {
     this.#options = options;
     this.#by = options.by === undefined || !options.sorts ? undefined : new KeyPattern(call, options.by);
     this.#gets = options.gets.map((pattern) => new KeyPattern(call, pattern));
-    this.#mustRepeat = options.storeArg !== undefined || call.session.isScript;
+    this.#mustBeDeterministic = options.storeArg !== undefined || call.session.isScript;
   }
 
   /** Returns the elements, or the values of the GET patterns for each. `undefined` stands for a missing value. */
@@ -46,7 +46,7 @@ export class Sorter {
     for (const element of elements) {
       for (const pattern of this.#gets) {
         values.push(this.#valueOf(pattern, element));
-        if (this.#endsStep()) yield;
+        if (this.#shouldYield()) yield;
       }
     }
     return values;
@@ -57,7 +57,7 @@ export class Sorter {
     const { count: limit, isAlphabetic, isDescending, offset, sorts } = this.#options;
     const first = Math.min(offset, source.count);
     const count = Math.min(limit < 0 ? Infinity : limit, source.count - first);
-    if (sorts || (!source.isOrdered && this.#mustRepeat)) {
+    if (sorts || (!source.isOrdered && this.#mustBeDeterministic)) {
       const items = yield* this.#weigh(yield* this.#load(source, 0, source.count), isAlphabetic || !sorts);
       const sorted = yield* mergeSort(items, isDescending ? (a, b) => compareItems(b, a) : compareItems);
       return sorted.slice(first, first + count).map(({ element }) => element);
@@ -73,7 +73,7 @@ export class Sorter {
       const element = next();
       this.#use(element.length);
       elements.push(textOf(element));
-      if (this.#endsStep()) yield;
+      if (this.#shouldYield()) yield;
     }
     return elements;
   }
@@ -85,7 +85,7 @@ export class Sorter {
     for (const element of elements) {
       const text = by === undefined ? element : this.#valueOf(by, element);
       items.push({ element, weight: isAlphabetic ? text : numberIn(text ?? '') });
-      if (this.#endsStep()) yield;
+      if (this.#shouldYield()) yield;
     }
     return items;
   }
@@ -101,9 +101,9 @@ export class Sorter {
     if (this.#usedBytes > MAX_SORT_BYTES) throw new CommandAborted(TOO_LARGE);
   }
 
-  #endsStep(): boolean {
+  #shouldYield(): boolean {
     this.#steps += 1;
-    return this.#steps % STEP_ENTRIES === 0;
+    return this.#steps % ENTRIES_PER_YIELD === 0;
   }
 }
 

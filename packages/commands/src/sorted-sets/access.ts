@@ -8,7 +8,7 @@ import { notify } from '../pubsub/notify.ts';
 import type { Steps } from '../slicing/sliced.ts';
 
 /** The number of members that a long command handles between two yields. */
-export const MEMBERS_PER_STEP = 64;
+export const MEMBERS_PER_YIELD = 64;
 
 export function openSortedSet(call: Call, arg: number): SortedSet | undefined {
   const collection = openCollection(call, arg, SORTED_SET_SHAPE);
@@ -29,7 +29,7 @@ export function newSortedSet(call: Call, arg: number): SortedSet {
  * Replaces a key's value with the members that `fill` adds, and replies with their number. An empty result deletes the
  * key. The sources must already be open, because the key may be one of them.
  */
-export function* store(call: Call, arg: number, event: KeyEvent, fill: (result: SortedSet) => Steps): Steps {
+export function* storeSortedSet(call: Call, arg: number, event: KeyEvent, fill: (result: SortedSet) => Steps): Steps {
   openAnyCollection(call, arg);
   const existed = call.view.live;
   const result = newSortedSet(call, arg);
@@ -42,7 +42,13 @@ export function* store(call: Call, arg: number, event: KeyEvent, fill: (result: 
 }
 
 /** Removes a range of ranks, which must not be empty, and deletes the key if no member is left. */
-export function removeRanks(call: Call, arg: number, event: KeyEvent, set: SortedSet, { first, count }: Ranks): void {
+export function removeRanks(
+  call: Call,
+  arg: number,
+  event: KeyEvent,
+  set: SortedSet,
+  { first, count }: RankRange,
+): void {
   notify(call, event, arg);
   if (count < set.count) return set.removeRange(first, count);
   removeKey(call, arg);
@@ -50,7 +56,7 @@ export function removeRanks(call: Call, arg: number, event: KeyEvent, set: Sorte
 }
 
 /** Consecutive members, in ascending order. */
-export interface Ranks {
+export interface RankRange {
   readonly first: number;
   readonly count: number;
 }

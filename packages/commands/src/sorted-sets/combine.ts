@@ -2,44 +2,44 @@
 import type { Collection } from '@torc/collections/collection';
 import type { Span } from '@torc/collections/pages/span';
 import { MemberSet } from '@torc/collections/types/set';
-import { Pace } from '../slicing/pace.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
 import type { Steps } from '../slicing/sliced.ts';
 
 /** The part of `SortedSet` that an input needs. */
-export interface Source {
+export interface CombineSource {
   readonly count: number;
   score(member: Span): number | undefined;
   from(rank: 0): { next(): boolean; readonly member: Span; readonly score: number };
 }
 
 /** The part of `SortedSet` that a result needs. `put` always follows `score` of the same member. */
-export interface Result {
+export interface CombineResult {
   readonly count: number;
   score(member: Span): number | undefined;
   put(member: Span, score: number): void;
 }
 
-export interface Input {
+export interface WeightedInput {
   /** Undefined if the key has no value. */
-  readonly source: Source | undefined;
+  readonly source: CombineSource | undefined;
   readonly weight: number;
 }
 
-export interface Combination {
-  readonly inputs: readonly Input[];
+export interface CombineRequest {
+  readonly inputs: readonly WeightedInput[];
   readonly aggregate: 'sum' | 'min' | 'max';
   /** An intersection ends when it has this many members. */
   readonly limit: number;
 }
 
 /** Presents a set as a sorted set whose scores are all 1. */
-export function sourceOfSet(collection: Collection): Source {
+export function sourceOfSet(collection: Collection): CombineSource {
   const set = new MemberSet(collection);
   const { map } = set;
   return {
     count: set.count,
     score: (member) => (set.has(member) ? 1 : undefined),
-    from(): ReturnType<Source['from']> {
+    from(): ReturnType<CombineSource['from']> {
       let isStarted = false;
       return {
         score: 1,
@@ -56,8 +56,8 @@ export function sourceOfSet(collection: Collection): Source {
   };
 }
 
-export function* union({ inputs, aggregate }: Combination, result: Result): Steps {
-  const pace = new Pace();
+export function* union({ inputs, aggregate }: CombineRequest, result: CombineResult): Steps {
+  const pace = new YieldPacer();
   for (const { source, weight } of smallestFirst(inputs)) {
     for (const members = source?.from(0); members?.next() === true; ) {
       const { member } = members;
@@ -65,50 +65,50 @@ export function* union({ inputs, aggregate }: Combination, result: Result): Step
       const old = result.score(member);
       const score = old === undefined ? weighted : aggregated(aggregate, old, weighted);
       if (score !== old) result.put(member, score);
-      if (pace.endsStep(member.length)) yield;
+      if (pace.shouldYield(member.length)) yield;
     }
   }
 }
 
-export function* intersection({ inputs, aggregate, limit }: Combination, result: Result): Steps {
-  const [{ source, weight }, ...others] = smallestFirst(inputs) as [Input, ...Input[]];
-  const pace = new Pace();
+export function* intersection({ inputs, aggregate, limit }: CombineRequest, result: CombineResult): Steps {
+  const [{ source, weight }, ...others] = smallestFirst(inputs) as [WeightedInput, ...WeightedInput[]];
+  const pace = new YieldPacer();
   for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
     const { member } = members;
     let score: number | undefined = orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
-      const other = others[at] as Input;
+      const other = others[at] as WeightedInput;
       const found = other.source?.score(member);
       score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
-      if (pace.endsStep(member.length)) yield;
+      if (pace.shouldYield(member.length)) yield;
     }
     if (score !== undefined && result.score(member) === undefined) result.put(member, score);
-    if (pace.endsStep(member.length)) yield;
+    if (pace.shouldYield(member.length)) yield;
   }
 }
 
-export function* difference({ inputs }: Combination, result: Result): Steps {
+export function* difference({ inputs }: CombineRequest, result: CombineResult): Steps {
   const [first, ...rest] = inputs.map(({ source }) => source);
   const others = rest.filter((source) => source !== undefined);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (const members = first?.from(0); members?.next() === true; ) {
     const { member } = members;
     let isKept = true;
     for (let at = 0; at < others.length && isKept; at += 1) {
-      isKept = (others[at] as Source).score(member) === undefined;
-      if (pace.endsStep(member.length)) yield;
+      isKept = (others[at] as CombineSource).score(member) === undefined;
+      if (pace.shouldYield(member.length)) yield;
     }
     if (isKept && result.score(member) === undefined) result.put(member, members.score);
-    if (pace.endsStep(member.length)) yield;
+    if (pace.shouldYield(member.length)) yield;
   }
 }
 
 /** Redis also adds scores in this order, which decides how a sum is rounded. */
-function smallestFirst(inputs: readonly Input[]): Input[] {
+function smallestFirst(inputs: readonly WeightedInput[]): WeightedInput[] {
   return inputs.toSorted((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
 }
 
-function aggregated(aggregate: Combination['aggregate'], total: number, score: number): number {
+function aggregated(aggregate: CombineRequest['aggregate'], total: number, score: number): number {
   if (aggregate === 'sum') return orZero(total + score);
   return (aggregate === 'min' ? score < total : score > total) ? score : total;
 }

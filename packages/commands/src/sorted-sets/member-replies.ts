@@ -4,38 +4,38 @@ import type { MemberCursor, SortedSet } from '@torc/collections/types/sorted-set
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { replySpan } from '../collection-access.ts';
 import type { Steps } from '../slicing/sliced.ts';
-import { MEMBERS_PER_STEP, type Ranks } from './access.ts';
+import { MEMBERS_PER_YIELD, type RankRange } from './access.ts';
 import { replyScore } from './scores.ts';
 
 /** With `flat`, members and scores alternate in one array. With `pairs`, each member has its own array. */
-export type Layout = 'members' | 'flat' | 'pairs';
+export type ReplyLayout = 'members' | 'flat' | 'pairs';
 
-export function layoutOf(reply: ReplyBuffer, withScores: boolean): Layout {
+export function layoutOf(reply: ReplyBuffer, withScores: boolean): ReplyLayout {
   if (!withScores) return 'members';
   return reply.protocol === 3 ? 'pairs' : 'flat';
 }
 
-export function startMembers(reply: ReplyBuffer, layout: Layout, count: number): void {
+export function writeMembersHeader(reply: ReplyBuffer, layout: ReplyLayout, count: number): void {
   reply.array(layout === 'flat' ? 2 * count : count);
 }
 
-export function replyMember(reply: ReplyBuffer, layout: Layout, member: Span, score: number): void {
+export function replyMember(reply: ReplyBuffer, layout: ReplyLayout, member: Span, score: number): void {
   if (layout === 'pairs') reply.array(2);
   replySpan(reply, member);
   if (layout !== 'members') replyScore(reply, score);
 }
 
 /** Returns a cursor that starts at the lowest of these ranks, or at the highest if it walks in reverse. */
-export function cursorOver(set: SortedSet, { first, count }: Ranks, isReverse: boolean): MemberCursor {
+export function cursorOver(set: SortedSet, { first, count }: RankRange, isReverse: boolean): MemberCursor {
   return set.from(isReverse ? first + count - 1 : first, isReverse);
 }
 
-export function* replyMembers(reply: ReplyBuffer, layout: Layout, members: MemberCursor, count: number): Steps {
-  startMembers(reply, layout, count);
+export function* replyMembers(reply: ReplyBuffer, layout: ReplyLayout, members: MemberCursor, count: number): Steps {
+  writeMembersHeader(reply, layout, count);
   for (let done = 1; done <= count; done += 1) {
     members.next();
     if (layout === 'members') replySpan(reply, members.member);
     else replyMember(reply, layout, members.member, members.score);
-    if (done % MEMBERS_PER_STEP === 0) yield;
+    if (done % MEMBERS_PER_YIELD === 0) yield;
   }
 }

@@ -5,7 +5,7 @@ import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan } from '../collection-access.ts';
 import { clampToSafe } from '../values/int64.ts';
-import type { Ranks } from './access.ts';
+import type { RankRange } from './access.ts';
 import { type ScoreBound, scoreBoundAt } from './scores.ts';
 
 /** One end of a range of members. `-` and `+` lie before and after all members. */
@@ -23,14 +23,14 @@ export type Range =
   | LexRange;
 
 /** The direction of a walk through a range, and its LIMIT. A negative `limit` means all members. */
-export interface Window {
+export interface RangeWindow {
   readonly isReverse: boolean;
   readonly offset: number;
   readonly limit: number;
 }
 
-export const WHOLE: Window = { isReverse: false, offset: 0, limit: -1 };
-const NO_RANKS: Ranks = { first: 0, count: 0 };
+export const WHOLE_RANGE: RangeWindow = { isReverse: false, offset: 0, limit: -1 };
+const NO_RANKS: RankRange = { first: 0, count: 0 };
 
 /** Parses the arguments `arg` and `arg + 1`. A string result is the error reply. */
 export function rangeAt(call: Call, arg: number, by: Range['by'], isReverse = false): Range | string {
@@ -56,11 +56,11 @@ function lexBoundOf(text: Span): LexBound | undefined {
   const mark = text.length === 0 ? '' : String.fromCharCode(text.bytes[text.start] as number);
   if (mark === '(' || mark === '[') return { member: text.slice(1), isExclusive: mark === '(' };
   // Redis reads these two as C strings.
-  const isAlone = text.length === 1 || text.bytes[text.start + 1] === 0;
-  return isAlone && (mark === '-' || mark === '+') ? mark : undefined;
+  const isSingleChar = text.length === 1 || text.bytes[text.start + 1] === 0;
+  return isSingleChar && (mark === '-' || mark === '+') ? mark : undefined;
 }
 
-export function ranksOf(set: SortedSet, range: Range, window: Window): Ranks {
+export function ranksOf(set: SortedSet, range: Range, window: RangeWindow): RankRange {
   if (range.by === 'lex') return lexRanks(set, range, window);
   if (range.by === 'score') {
     const { min, max } = range;
@@ -72,14 +72,14 @@ export function ranksOf(set: SortedSet, range: Range, window: Window): Ranks {
 }
 
 /** Applies a window to the ranks in `[first, end)`. */
-function limited(first: number, end: number, { isReverse, offset, limit }: Window): Ranks {
+function limited(first: number, end: number, { isReverse, offset, limit }: RangeWindow): RankRange {
   const count = Math.min(end - first - offset, limit < 0 ? Infinity : limit);
   if (offset < 0 || count <= 0) return NO_RANKS;
   return { first: isReverse ? end - offset - count : first + offset, count };
 }
 
 /** Ranges of names are defined only if the names are in order, which equal scores guarantee. */
-function lexRanks(set: SortedSet, { min, max }: LexRange, window: Window): Ranks {
+function lexRanks(set: SortedSet, { min, max }: LexRange, window: RangeWindow): RankRange {
   const { score } = set.at(0);
   const hasOneScore = set.at(set.count - 1).score === score;
   const rankOf = (bound: LexBound, isMax: boolean): number => {

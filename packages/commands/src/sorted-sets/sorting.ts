@@ -9,7 +9,7 @@ const MAX_HELD_MEMBERS = 500_000;
 const RUN_LENGTH = 256;
 
 /** Aborts the command if a result of `count` members with `sizeBytes` in all is too large to hold. */
-export function requireHoldable(count: number, sizeBytes: number): void {
+export function requireResultFits(count: number, sizeBytes: number): void {
   if (count <= MAX_HELD_MEMBERS && sizeBytes <= MAX_REPLY_BYTES) return;
   throw new CommandAborted(
     `ERR the result exceeds ${MAX_HELD_MEMBERS} members or ${MAX_REPLY_BYTES} bytes: store all of it in a key, and read that in ranges`,
@@ -17,11 +17,11 @@ export function requireHoldable(count: number, sizeBytes: number): void {
 }
 
 /** A stable merge sort. Returns a new array. */
-export function* sorted<Item>(items: readonly Item[], compare: (a: Item, b: Item) => number): Steps<Item[]> {
+export function* sortInSteps<Item>(items: readonly Item[], compare: (a: Item, b: Item) => number): Steps<Item[]> {
   if (items.length <= RUN_LENGTH) return items.toSorted(compare);
   const middle = items.length >>> 1;
-  const left = yield* sorted(items.slice(0, middle), compare);
-  const right = yield* sorted(items.slice(middle), compare);
+  const left = yield* sortInSteps(items.slice(0, middle), compare);
+  const right = yield* sortInSteps(items.slice(middle), compare);
   const merged: Item[] = [];
   for (let l = 0, r = 0; merged.length < items.length; ) {
     const isLeft = r === right.length || (l < left.length && compare(left[l] as Item, right[r] as Item) <= 0);

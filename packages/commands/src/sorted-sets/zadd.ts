@@ -1,7 +1,7 @@
 /** ZADD, ZINCRBY and ZREM. */
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { areFew, type Batches, eachBatch, runBatches } from '../argument-batches.ts';
+import { hasFewArgs, type ArgumentBatches, eachBatch, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, elementSpan, notifyChange } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
@@ -40,7 +40,7 @@ function parseAndAdd(call: Call, impliedOptions: number): void {
   }
   const error = optionsError(options, args.count - first);
   if (error !== undefined) return reply.error(error);
-  new Addition(call, options, first, 2, scoreAt).run();
+  new ZaddOperation(call, options, first, 2, scoreAt).run();
 }
 
 function scoreAt({ args }: Call, arg: number): number {
@@ -59,7 +59,7 @@ function optionsError(options: number, restCount: number): string | undefined {
 }
 
 /** One ZADD or GEOADD on the key in argument 1. As in Redis, all scores are parsed before the key is opened. */
-export class Addition {
+export class ZaddOperation {
   /** From argument `first` on, each member has `width` arguments, and is the last of them. */
   readonly first: number;
   readonly width: number;
@@ -83,7 +83,7 @@ export class Addition {
   /** It must be the last action of the command. */
   run(): void {
     const { args } = this.#call;
-    if (!areFew(args)) return runSteps(this.#call, this.#steps());
+    if (!hasFewArgs(args)) return runSteps(this.#call, this.#steps());
     this.#parse(this.first, args.count);
     const set = this.#open();
     this.#put(set, this.first, args.count);
@@ -164,7 +164,7 @@ const zincrby: Row = {
   run: (call) => parseAndAdd(call, INCR),
 };
 
-const REMOVALS: Batches<SortedSet> = {
+const REMOVALS: ArgumentBatches<SortedSet> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {

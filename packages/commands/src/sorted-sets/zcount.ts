@@ -1,7 +1,7 @@
 /** Counts or removes a range without visiting its members: ZCOUNT, ZLEXCOUNT and the ZREMRANGEBY commands. */
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet, openSortedSet, removeRanks } from './access.ts';
-import { type Range, rangeAt, ranksOf, WHOLE } from './ranges.ts';
+import { type Range, rangeAt, ranksOf, WHOLE_RANGE } from './ranges.ts';
 
 const RANGES = {
   rank: { noun: 'ranks', syntax: 'key start:integer stop:integer' },
@@ -22,7 +22,7 @@ function countRow(name: string, by: Range['by'], since: string): Row {
       const range = rangeAt(call, 2, by);
       if (typeof range === 'string') return call.reply.error(range);
       const set = lookUpSortedSet(call, 1);
-      call.reply.integer(set === undefined ? 0 : ranksOf(set, range, WHOLE).count);
+      call.reply.integer(set === undefined ? 0 : ranksOf(set, range, WHOLE_RANGE).count);
     },
   };
 }
@@ -42,7 +42,7 @@ function removalRow(by: Range['by'], since: string): Row {
       if (typeof range === 'string') return call.reply.error(range);
       const set = openSortedSet(call, 1);
       if (set === undefined) return call.reply.integer(0);
-      const ranks = ranksOf(set, range, WHOLE);
+      const ranks = ranksOf(set, range, WHOLE_RANGE);
       if (ranks.count > 0) removeRanks(call, 1, name, set, ranks);
       call.reply.integer(ranks.count);
     },

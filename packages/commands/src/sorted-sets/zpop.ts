@@ -2,17 +2,24 @@
 import { SORTED_SET } from '@torc/base/record/value-type';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { blocksOnCountedKeys, blocksOnKeys } from '../blocking/blocking.ts';
-import { timeoutAt } from '../blocking/timeout.ts';
+import { blocksOnNumKeys, blocksOnKeys } from '../blocking-specs/standard-forms.ts';
+import { timeoutAt } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
 import { argSpan, deleteIfEmpty, replySpan } from '../collection-access.ts';
 import { countAt } from '../lists/list-args.ts';
 import { notify } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { openSortedSet, removeRanks } from './access.ts';
-import { cursorOver, type Layout, layoutOf, replyMember, replyMembers, startMembers } from './member-replies.ts';
+import {
+  cursorOver,
+  type ReplyLayout,
+  layoutOf,
+  replyMember,
+  replyMembers,
+  writeMembersHeader,
+} from './member-replies.ts';
 
 type End = 'min' | 'max';
 
@@ -21,7 +28,7 @@ const EVENTS = { min: 'zpopmin', max: 'zpopmax' } as const;
 const SCORES = { min: 'lowest', max: 'highest' } as const;
 const TAKES = ['RW', 'access', 'delete'];
 
-function popOne(call: Call, arg: number, set: SortedSet, end: End, layout: Layout): void {
+function popOne(call: Call, arg: number, set: SortedSet, end: End, layout: ReplyLayout): void {
   const { member, score } = set.at(end === 'min' ? 0 : set.count - 1);
   replyMember(call.reply, layout, member, score);
   set.removeCurrent();
@@ -29,10 +36,10 @@ function popOne(call: Call, arg: number, set: SortedSet, end: End, layout: Layou
   deleteIfEmpty(call, arg, set.collection);
 }
 
-function* popMany(call: Call, arg: number, set: SortedSet, end: End, layout: Layout, maxCount: number): Steps {
+function* popMany(call: Call, arg: number, set: SortedSet, end: End, layout: ReplyLayout, maxCount: number): Steps {
   const count = Math.min(maxCount, set.count);
   if (count === 1) {
-    startMembers(call.reply, layout, 1);
+    writeMembersHeader(call.reply, layout, 1);
     return popOne(call, arg, set, end, layout);
   }
   const ranks = { first: end === 'min' ? 0 : set.count - count, count };
@@ -50,7 +57,7 @@ function popRow(end: End): Row {
     writes: true,
     flags: ['fast'],
     keySpecs: [{ flags: TAKES }],
-    ...sliced(function* (call): Steps {
+    ...runsInSlices(function* (call): Steps {
       const { args, reply } = call;
       if (args.count > 3) return reply.error(SYNTAX_ERROR);
       const hasCount = args.count === 3;
@@ -73,12 +80,12 @@ function blockingPopRow(end: End): Row {
     flags: ['noscript', 'blocking', 'fast'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: blocksOnKeys(SORTED_SET),
-    ...sliced(function* (call) {
+    ...runsInSlices(function* (call) {
       const { args, reply } = call;
       timeoutAt(args, args.count - 1);
-      const pace = new Pace();
+      const pace = new YieldPacer();
       for (let arg = 1; arg < args.count - 1; arg += 1) {
-        if (pace.endsStep(0)) yield;
+        if (pace.shouldYield(0)) yield;
         const set = openSortedSet(call, arg);
         if (set === undefined) continue;
         reply.array(3);
@@ -100,9 +107,9 @@ function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Step
   const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
   if (args.count !== endArg + (hasCount ? 3 : 1)) return reply.error(SYNTAX_ERROR);
   if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
-    if (pace.endsStep(0)) yield;
+    if (pace.shouldYield(0)) yield;
     const set = openSortedSet(call, arg);
     if (set === undefined) continue;
     reply.array(2);
@@ -120,7 +127,7 @@ const zmpop: Row = {
   syntax: 'numkeys:integer key ... <MIN | MAX> [COUNT count:integer]',
   writes: true,
   keySpecs: [{ flags: TAKES, countAt: 1 }],
-  ...sliced((call) => popFromFirst(call, 1)),
+  ...runsInSlices((call) => popFromFirst(call, 1)),
 };
 
 const bzmpop: Row = {
@@ -132,8 +139,8 @@ const bzmpop: Row = {
   writes: true,
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
-  blocking: blocksOnCountedKeys(SORTED_SET),
-  ...sliced((call) => popFromFirst(call, 2, 1)),
+  blocking: blocksOnNumKeys(SORTED_SET),
+  ...runsInSlices((call) => popFromFirst(call, 2, 1)),
 };
 
 export const ZPOP_ROWS: readonly Row[] = [...ENDS.map(popRow), ...ENDS.map(blockingPopRow), zmpop, bzmpop];

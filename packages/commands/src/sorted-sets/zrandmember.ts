@@ -2,9 +2,9 @@
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { replySpan } from '../collection-access.ts';
-import { pickCountAt, replyOnePick, replyPicks } from '../elements/random-picks.ts';
-import { VisibleEntries } from '../elements/visible-entries.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
+import { randomCountAt, replyRandomEntry, replyRandomEntries } from '../collection-reads/random-entries.ts';
+import { LiveEntries } from '../collection-reads/live-entries.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe, INT64_MAX } from '../values/int64.ts';
 import { lookUpSortedSet } from './access.ts';
@@ -13,12 +13,12 @@ import { layoutOf, replyMember } from './member-replies.ts';
 function* pickMember(call: Call): Steps {
   const set = lookUpSortedSet(call, 1);
   if (set === undefined) return call.reply.null();
-  yield* replyOnePick(call, new VisibleEntries(set), () => replySpan(call.reply, set.current().member));
+  yield* replyRandomEntry(call, new LiveEntries(set), () => replySpan(call.reply, set.current().member));
 }
 
 function* pickMembers(call: Call): Steps {
   const { args, reply } = call;
-  const count = pickCountAt(call, 2);
+  const count = randomCountAt(call, 2);
   const withScores = args.count > 3;
   if (args.count > 4 || (withScores && !call.isWord(3, 'withscores'))) return reply.error(SYNTAX_ERROR);
   const isHuge = count > INT64_MAX / 2n || count < -INT64_MAX / 2n;
@@ -26,7 +26,7 @@ function* pickMembers(call: Call): Steps {
   const set = lookUpSortedSet(call, 1);
   if (set === undefined) return reply.array(0);
   const layout = layoutOf(reply, withScores);
-  yield* replyPicks(call, new VisibleEntries(set), clampToSafe(count), layout === 'flat' ? 2 : 1, () => {
+  yield* replyRandomEntries(call, new LiveEntries(set), clampToSafe(count), layout === 'flat' ? 2 : 1, () => {
     const { member, score } = set.current();
     replyMember(reply, layout, member, score);
   });
@@ -41,5 +41,5 @@ export const zrandmember: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...sliced((call) => (call.args.count === 2 ? pickMember(call) : pickMembers(call))),
+  ...runsInSlices((call) => (call.args.count === 2 ? pickMember(call) : pickMembers(call))),
 };

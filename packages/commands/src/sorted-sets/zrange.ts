@@ -1,13 +1,13 @@
 /** ZRANGE, its older forms such as ZREVRANGEBYSCORE, and ZRANGESTORE. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { lookUpSortedSet, store } from './access.ts';
+import { lookUpSortedSet, storeSortedSet } from './access.ts';
 import { cursorOver, layoutOf, replyMembers } from './member-replies.ts';
-import { type Range, rangeAt, ranksOf, type Window } from './ranges.ts';
+import { type Range, rangeAt, ranksOf, type RangeWindow } from './ranges.ts';
 
 /** The settings that a command's name implies. If one is `undefined`, an option may choose it. */
 interface Form {
@@ -16,7 +16,7 @@ interface Form {
   readonly isStore: boolean;
 }
 
-interface Query extends Window {
+interface Query extends RangeWindow {
   readonly range: Range;
   readonly withScores: boolean;
 }
@@ -59,7 +59,7 @@ function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'ke
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'] }],
     complexity: 'O(log N + M) for M returned members',
-    ...sliced(function* (call): Steps {
+    ...runsInSlices(function* (call): Steps {
       const { reply } = call;
       const query = parseQuery(call, form);
       if (typeof query === 'string') return reply.error(query);
@@ -87,18 +87,18 @@ const zrangestore: Row = {
   summary: 'Stores a range of a sorted set in another key.',
   complexity: 'O(log N + M log M) for M stored members',
   syntax: `dst:key src:key min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
-  ...sliced(function* (call): Steps {
+  ...runsInSlices(function* (call): Steps {
     const query = parseQuery(call, { by: undefined, isReverse: undefined, isStore: true });
     if (typeof query === 'string') return call.reply.error(query);
     const source = lookUpSortedSet(call, 2);
-    yield* store(call, 1, 'zrangestore', function* (result): Steps {
+    yield* storeSortedSet(call, 1, 'zrangestore', function* (result): Steps {
       if (source === undefined) return;
       const { first, count } = ranksOf(source, query.range, query);
-      const pace = new Pace();
+      const pace = new YieldPacer();
       for (const members = source.from(first); result.count < count && members.next(); ) {
         const { member, score } = members;
         result.set(member, score);
-        if (pace.endsStep(member.length)) yield;
+        if (pace.shouldYield(member.length)) yield;
       }
     });
   }),

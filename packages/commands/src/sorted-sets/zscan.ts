@@ -1,8 +1,8 @@
 /** ZSCAN. */
-import { EMPTY } from '@torc/collections/pages/span';
+import { EMPTY_SPAN } from '@torc/collections/pages/span';
 import { replySpan } from '../collection-access.ts';
-import { COMPACT, ElementScan, SCAN_SYNTAX } from '../elements/element-scan.ts';
-import { sliced } from '../slicing/sliced.ts';
+import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
+import { runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { scoreText } from './scores.ts';
@@ -16,11 +16,11 @@ export const zscan: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const scan = new ElementScan(call);
     const set = lookUpSortedSet(call, 1);
     if (set === undefined) return scan.replyEmpty();
-    let current = { member: EMPTY, score: 0 };
+    let current = { member: EMPTY_SPAN, score: 0 };
     const members = {
       field: () => current.member,
       scan: (from: number, count: number, visit: () => void) =>
@@ -37,7 +37,7 @@ export const zscan: Row = {
     yield* scan.replyPage(
       members,
       write,
-      () => set.count <= COMPACT.elements && current.member.length <= COMPACT.elementBytes,
+      () => set.count <= COMPACT_LIMITS.elements && current.member.length <= COMPACT_LIMITS.elementBytes,
     );
   }),
 };

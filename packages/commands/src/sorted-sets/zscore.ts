@@ -1,8 +1,8 @@
 /** ZCARD, ZSCORE, ZMSCORE, ZRANK and ZREVRANK. */
-import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import { argSpan } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import type { Row } from '../table/row.ts';
@@ -31,7 +31,7 @@ const zscore: Row = {
   run: (call) => replyScore(call.reply, lookUpSortedSet(call, 1)?.score(argSpan(call, 2))),
 };
 
-const SCORES: Batches<SortedSet | undefined> = {
+const SCORES: ArgumentBatches<SortedSet | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -62,7 +62,7 @@ function rankRow(name: string, isReverse: boolean): Row {
     summary: `Returns a member's rank, counted from the ${isReverse ? 'highest' : 'lowest'} score.`,
     complexity: 'O(log N)',
     syntax: 'key member [WITHSCORE]',
-    needsFeature: (args) => (args.count > 3 ? REDIS_8_COMMANDS : COLLECTIONS),
+    needsFeature: (args) => (args.count > 3 ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS),
     run(call): void {
       const { args, reply } = call;
       const hasScore = args.count > 3;

@@ -9,13 +9,21 @@ import { openAnyCollection, openSources } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countLookup } from '../key-access.ts';
 import { countAt } from '../lists/list-args.ts';
-import { type Steps, sliced } from '../slicing/sliced.ts';
+import { type Steps, runsInSlices } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { MEMBERS_PER_STEP, store } from './access.ts';
-import { type Combination, difference, intersection, type Result, type Source, sourceOfSet, union } from './combine.ts';
-import { layoutOf, startMembers } from './member-replies.ts';
+import { MEMBERS_PER_YIELD, storeSortedSet } from './access.ts';
+import {
+  type CombineRequest,
+  difference,
+  intersection,
+  type CombineResult,
+  type CombineSource,
+  sourceOfSet,
+  union,
+} from './combine.ts';
+import { layoutOf, writeMembersHeader } from './member-replies.ts';
 import { floatAt, replyScore } from './scores.ts';
-import { requireHoldable, sorted } from './sorting.ts';
+import { requireResultFits, sortInSteps } from './sorting.ts';
 
 const AGGREGATES = ['sum', 'min', 'max'] as const;
 const WEIGHING = ' [WEIGHTS weight:double ...] [AGGREGATE <SUM | MIN | MAX>]';
@@ -31,7 +39,7 @@ type Operation = keyof typeof OPERATIONS;
 /** The suffix of the command's name. */
 type Form = '' | 'store' | 'card';
 
-interface Request extends Combination {
+interface Request extends CombineRequest {
   readonly withScores: boolean;
 }
 
@@ -42,7 +50,7 @@ function* parseRequest(call: Call, operation: Operation, form: Form): Steps<Requ
   const sources = yield* lookUpSources(call, firstKey, operation + form);
   const isWeighed = operation !== 'zdiff' && form !== 'card';
   let weights: readonly number[] = [];
-  let aggregate: Combination['aggregate'] | undefined = 'sum';
+  let aggregate: CombineRequest['aggregate'] | undefined = 'sum';
   let withScores = false;
   let limit = 0;
   for (let arg = firstKey + sources.length; arg < count; arg += 1) {
@@ -64,7 +72,7 @@ function* parseRequest(call: Call, operation: Operation, form: Form): Steps<Requ
   return { inputs, aggregate, withScores, limit: limit === 0 ? Infinity : limit };
 }
 
-function lookUpSources(call: Call, firstKey: number, name: string): Steps<(Source | undefined)[]> {
+function lookUpSources(call: Call, firstKey: number, name: string): Steps<(CombineSource | undefined)[]> {
   const count = call.int64(firstKey - 1);
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
@@ -86,7 +94,7 @@ function weightAt(call: Call, arg: number): number {
 }
 
 /** A result in memory. Its members are strings of one character a byte, which compare as the bytes do. */
-class HeldResult implements Result {
+class HeldResult implements CombineResult {
   readonly #byName = new Map<string, HeldMember>();
   readonly members: HeldMember[] = [];
   #sizeBytes = 0;
@@ -108,7 +116,7 @@ class HeldResult implements Result {
     if (held !== undefined) held.score = score;
     else {
       this.#sizeBytes += name.length;
-      requireHoldable(this.count + 1, this.#sizeBytes);
+      requireResultFits(this.count + 1, this.#sizeBytes);
       const added = { name, score };
       this.#byName.set(name, added);
       this.members.push(added);
@@ -135,19 +143,19 @@ function readingRow(name: Operation): Row {
     syntax: `numkeys:integer key ...${options} [WITHSCORES]`,
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
-    ...sliced(function* (call): Steps {
+    ...runsInSlices(function* (call): Steps {
       const { reply } = call;
       const request = yield* parseRequest(call, name, '');
       const result = new HeldResult();
       yield* combine(request, result);
-      const members = yield* sorted(result.members, compareMembers);
+      const members = yield* sortInSteps(result.members, compareMembers);
       const layout = layoutOf(reply, request.withScores);
-      startMembers(reply, layout, members.length);
+      writeMembersHeader(reply, layout, members.length);
       for (const [index, member] of members.entries()) {
         if (layout === 'pairs') reply.array(2);
         reply.byteString(member.name);
         if (request.withScores) replyScore(reply, member.score);
-        if ((index + 1) % MEMBERS_PER_STEP === 0) yield;
+        if ((index + 1) % MEMBERS_PER_YIELD === 0) yield;
       }
     }),
   };
@@ -165,9 +173,9 @@ function storingRow(operation: Operation): Row {
     writes: true,
     flags: ['denyoom'],
     keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
-    ...sliced(function* (call): Steps {
+    ...runsInSlices(function* (call): Steps {
       const request = yield* parseRequest(call, operation, 'store');
-      yield* store(call, 1, name, (result) => combine(request, result));
+      yield* storeSortedSet(call, 1, name, (result) => combine(request, result));
     }),
   };
 }
@@ -180,7 +188,7 @@ const zintercard: Row = {
   syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
-  ...sliced(function* (call): Steps {
+  ...runsInSlices(function* (call): Steps {
     const counter = {
       count: 0,
       score: (): undefined => undefined,

@@ -1,6 +1,6 @@
 /** The options of XREAD and XREADGROUP, and the position of their keys. */
 import { type CommandArgs, isWord, SYNTAX_ERROR } from '../args.ts';
-import { abort, amountAt } from './stream-args.ts';
+import { abort, safeIntegerAt } from './stream-args.ts';
 
 export interface ReadOptions {
   /** The maximum number of entries from each stream. */
@@ -39,11 +39,11 @@ export function parseReadOptions(args: CommandArgs, hasGroup: boolean): ReadOpti
   while (arg + 1 >= args.count || !isWord(args, arg, 'streams')) {
     const rest = args.count - arg - 1;
     if (rest >= 1 && isWord(args, arg, 'block')) {
-      options.timeoutMs = amountAt(args, arg + 1, 'ERR timeout is not an integer or out of range');
+      options.timeoutMs = safeIntegerAt(args, arg + 1, 'ERR timeout is not an integer or out of range');
       if (options.timeoutMs < 0) abort('ERR timeout is negative');
       arg += 2;
     } else if (rest >= 1 && isWord(args, arg, 'count')) {
-      const count = amountAt(args, arg + 1);
+      const count = safeIntegerAt(args, arg + 1);
       options.limit = count > 0 ? count : Infinity;
       arg += 2;
     } else if (rest >= 2 && isWord(args, arg, 'group')) {

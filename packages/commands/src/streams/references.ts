@@ -10,7 +10,7 @@ import type { Stream } from '@torc/collections/types/stream';
 import { StreamGroup } from '@torc/collections/types/stream-group';
 import { MAX_ID, type StreamId } from '@torc/collections/types/stream-id';
 import { type CommandArgs, isWord } from '../args.ts';
-import { Pace } from '../slicing/pace.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
 import type { Steps } from '../slicing/sliced.ts';
 
 const POLICIES = ['keepref', 'delref', 'acked'] as const;
@@ -24,10 +24,10 @@ export function policyAt(args: CommandArgs, arg: number): ReferencePolicy | unde
 }
 
 /** Searches all groups of a stream. There may be any number of them, so each method can yield between two groups. */
-export class References {
+export class GroupReferences {
   readonly #stream: Stream;
   readonly #groupCount: number;
-  readonly #pace = new Pace();
+  readonly #pace = new YieldPacer();
 
   constructor(stream: Stream) {
     this.#stream = stream;
@@ -44,14 +44,14 @@ export class References {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       const { lastDeliveredId } = StreamGroup.at(this.#stream, rank);
       if (lastDeliveredId.compare(last) < 0) last = lastDeliveredId;
-      if (this.#pace.endsStep(0)) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
     return last;
   }
 
   *isReferenced(id: StreamId): Steps<boolean> {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
-      if (this.#pace.endsStep(0)) yield;
+      if (this.#pace.shouldYield(0)) yield;
       const group = StreamGroup.at(this.#stream, rank);
       if (group.lastDeliveredId.compare(id) < 0 || group.pending(id) !== undefined) return true;
     }
@@ -61,7 +61,7 @@ export class References {
   *removePending(id: StreamId): Steps {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       StreamGroup.at(this.#stream, rank).removePending(id);
-      if (this.#pace.endsStep(0)) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
   }
 
@@ -76,9 +76,9 @@ export class References {
         if (stream.has(id)) group.removePending(id);
         const next = id.next();
         id = next && group.pendingFrom(next)?.id;
-        if (this.#pace.endsStep(0)) yield;
+        if (this.#pace.shouldYield(0)) yield;
       }
-      if (this.#pace.endsStep(0)) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
   }
 }

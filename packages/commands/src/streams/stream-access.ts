@@ -9,7 +9,7 @@ import { abort } from './stream-args.ts';
 export const NO_SUCH_KEY = 'ERR no such key';
 
 /** A sliced command yields after this many entries. */
-export const STEP_ENTRIES = 64;
+export const ENTRIES_PER_YIELD = 64;
 
 /** A consumer that polls in vain is recorded as seen only this often, because each record is a durable write. */
 const EMPTY_POLL_INTERVAL_MS = 1000;
@@ -29,13 +29,13 @@ export function findGroup(call: Call, stream: Stream | undefined, arg: number): 
   return stream && StreamGroup.find(stream, argSpan(call, arg));
 }
 
-export function noKeyOrGroup(call: Call, keyArg: number, groupArg: number): string {
+export function noGroupError(call: Call, keyArg: number, groupArg: number): string {
   return `NOGROUP No such key '${call.text(keyArg)}' or consumer group '${call.text(groupArg)}'`;
 }
 
 /** Returns the group of `NAME key group ...`. */
 export function requireGroup(call: Call): StreamGroup {
-  return findGroup(call, lookUpStream(call, 1), 2) ?? abort(noKeyOrGroup(call, 1, 2));
+  return findGroup(call, lookUpStream(call, 1), 2) ?? abort(noGroupError(call, 1, 2));
 }
 
 /** Returns the group of `NAME SUBCOMMAND key group ...`. */
@@ -56,7 +56,7 @@ export function createConsumer(call: Call, group: StreamGroup, keyArg: number, n
  * Returns a consumer that has asked for entries. Creates it, or records that it has been seen. `isEmpty` says that it
  * gets none.
  */
-export function seenConsumer(
+export function touchConsumer(
   call: Call,
   group: StreamGroup,
   keyArg: number,

@@ -17,7 +17,7 @@ export function abort(error: string): never {
 }
 
 /** Whether an argument consists of this one character. */
-export function isSymbol({ bytes, starts, ends }: CommandArgs, arg: number, symbol: string): boolean {
+export function isCharArg({ bytes, starts, ends }: CommandArgs, arg: number, symbol: string): boolean {
   const start = starts[arg] as number;
   return ends[arg] === start + 1 && bytes[start] === symbol.charCodeAt(0);
 }
@@ -28,7 +28,7 @@ export function longAt(args: CommandArgs, arg: number, error: string = NOT_AN_IN
 }
 
 /** Like `longAt`, for a count or a time, where the nearest safe integer has the same effect. */
-export function amountAt(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): number {
+export function safeIntegerAt(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): number {
   return clampToSafe(int64At(args, arg) ?? abort(error));
 }
 
@@ -55,7 +55,7 @@ export function idArg(args: CommandArgs, arg: number): StreamId {
 }
 
 /** Returns the milliseconds of an argument of the form `ms-*`, or `undefined` for any other. */
-export function parseOpenId(args: CommandArgs, arg: number): Long | undefined {
+export function parseWildcardId(args: CommandArgs, arg: number): Long | undefined {
   const start = args.starts[arg] as number;
   const dash = (args.ends[arg] as number) - 2;
   const isOpen = dash > start && dash + 2 - start <= MAX_ID_CHARS && args.bytes[dash + 1] === 0x2a;
@@ -63,20 +63,20 @@ export function parseOpenId(args: CommandArgs, arg: number): Long | undefined {
 }
 
 /** Like `idArg`, and accepts `-` and `+` for the smallest and the greatest ID. */
-export function positionArg(args: CommandArgs, arg: number, defaultSequence: Long = 0): StreamId {
-  if (isSymbol(args, arg, '-')) return ZERO_ID;
-  return isSymbol(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abort(INVALID_ID));
+export function idOrBoundArg(args: CommandArgs, arg: number, defaultSequence: Long = 0): StreamId {
+  if (isCharArg(args, arg, '-')) return ZERO_ID;
+  return isCharArg(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abort(INVALID_ID));
 }
 
 /** Returns the first ID of an interval. A leading `(` excludes the given ID. */
-export function startArg(args: CommandArgs, arg: number): StreamId {
-  if (!isExclusive(args, arg)) return positionArg(args, arg);
+export function startIdArg(args: CommandArgs, arg: number): StreamId {
+  if (!isExclusive(args, arg)) return idOrBoundArg(args, arg);
   return (parseId(args, arg, 0, 1) ?? abort(INVALID_ID)).next() ?? abort('ERR invalid start ID for the interval');
 }
 
 /** Returns the last ID of an interval. */
-export function endArg(args: CommandArgs, arg: number): StreamId {
-  if (!isExclusive(args, arg)) return positionArg(args, arg, MAX_U64);
+export function endIdArg(args: CommandArgs, arg: number): StreamId {
+  if (!isExclusive(args, arg)) return idOrBoundArg(args, arg, MAX_U64);
   const excluded = parseId(args, arg, MAX_U64, 1) ?? abort(INVALID_ID);
   return excluded.previous() ?? abort('ERR invalid end ID for the interval');
 }

@@ -1,10 +1,10 @@
 /** Writes IDs and entries as replies. */
 import type { Span } from '@torc/collections/pages/span';
-import { idAt, type Stream } from '@torc/collections/types/stream';
+import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { EntryReader } from '@torc/collections/types/stream-entry';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { Pace } from '../slicing/pace.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
 import type { Steps } from '../slicing/sliced.ts';
 
 /** Room for two safe integers and a dash. */
@@ -55,13 +55,13 @@ export function* replyEntries(
   reply.array(count);
   if (count === 0) return;
   const cursor = stream.cursorAt(first);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let written = 1; ; written += 1) {
     const entry = cursor.value();
-    replyEntry(reply, idAt(cursor), entry);
+    replyEntry(reply, entryIdAt(cursor), entry);
     if (written === count) return;
     if (isReversed) cursor.previous();
     else cursor.next();
-    if (pace.endsStep(entry.length)) yield;
+    if (pace.shouldYield(entry.length)) yield;
   }
 }

@@ -1,5 +1,5 @@
 /** Lists the commands on streams. */
-import type { Container, Row } from '../table/row.ts';
+import type { ContainerRow, Row } from '../table/row.ts';
 import { XADD_ROWS } from './xadd.ts';
 import { XCLAIM_ROWS } from './xclaim.ts';
 import { XDELEX_ROWS } from './xdelex.ts';
@@ -10,7 +10,7 @@ import { XRANGE_ROWS } from './xrange.ts';
 import { xread } from './xread.ts';
 import { XREADGROUP_ROWS } from './xreadgroup.ts';
 
-export const STREAM_ROWS: readonly (Row | Container)[] = [
+export const STREAM_ROWS: readonly (Row | ContainerRow)[] = [
   ...XADD_ROWS,
   ...XDELEX_ROWS,
   ...XRANGE_ROWS,

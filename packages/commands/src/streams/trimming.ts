@@ -1,10 +1,10 @@
 /** The options with which XADD and XTRIM remove a stream's oldest entries. */
-import { idAt, type Stream } from '@torc/collections/types/stream';
+import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import { type CommandArgs, isWord } from '../args.ts';
 import type { Steps } from '../slicing/sliced.ts';
-import { policyAt, type ReferencePolicy, References } from './references.ts';
-import { abort, amountAt, idArg, isSymbol } from './stream-args.ts';
+import { policyAt, type ReferencePolicy, GroupReferences } from './references.ts';
+import { abort, safeIntegerAt, idArg, isCharArg } from './stream-args.ts';
 
 /**
  * `~` leaves a surplus that has fewer entries and fewer bytes than a block, as Redis does with its default settings.
@@ -14,7 +14,7 @@ const BLOCK_ENTRIES = 100;
 const BLOCK_BYTES = 4096;
 const DEFAULT_LIMIT = 10_000;
 
-export class Trimming {
+export class TrimOptions {
   /** The maximum length, or the minimum ID. */
   #threshold: number | StreamId | undefined;
   #isApproximate = false;
@@ -31,7 +31,7 @@ export class Trimming {
     const isLength = isWord(args, arg, 'maxlen');
     if (isLength || isWord(args, arg, 'minid')) return this.#parseThreshold(args, arg + 1, isLength);
     if (!isWord(args, arg, 'limit')) return arg;
-    this.#limit = amountAt(args, arg + 1);
+    this.#limit = safeIntegerAt(args, arg + 1);
     return this.#limit < 0 ? abort('ERR The LIMIT argument must be >= 0.') : arg + 2;
   }
 
@@ -64,13 +64,13 @@ export class Trimming {
     if (!this.involvesGroups) return this.apply(stream);
     const count = this.#removable(stream);
     if (count === 0) return 0;
-    const references = new References(stream);
+    const references = new GroupReferences(stream);
     if (this.#policy === 'acked' && references.hasGroups) {
       // To reach a length, newer entries are removed in place of those that must stay.
       const candidates = typeof this.#threshold === 'number' ? stream.length : this.#surplus(stream);
       return yield* removeUnreferenced(stream, references, candidates, count);
     }
-    yield* references.removePendingThrough(idAt(stream.cursorAt(count - 1)));
+    yield* references.removePendingThrough(entryIdAt(stream.cursorAt(count - 1)));
     stream.removeRange(0, count);
     return count;
   }
@@ -96,20 +96,20 @@ export class Trimming {
       abort('ERR syntax error, MAXLEN and MINID options at the same time are not compatible');
     }
     const hasRoom = first + 1 < args.count;
-    this.#isApproximate = hasRoom && isSymbol(args, first, '~');
-    const arg = this.#isApproximate || (hasRoom && isSymbol(args, first, '=')) ? first + 1 : first;
-    this.#threshold = isLength ? amountAt(args, arg) : idArg(args, arg);
+    this.#isApproximate = hasRoom && isCharArg(args, first, '~');
+    const arg = this.#isApproximate || (hasRoom && isCharArg(args, first, '=')) ? first + 1 : first;
+    this.#threshold = isLength ? safeIntegerAt(args, arg) : idArg(args, arg);
     if (typeof this.#threshold === 'number' && this.#threshold < 0) abort('ERR The MAXLEN argument must be >= 0.');
     return arg + 1;
   }
 }
 
 /** Whether the options of XADD or XTRIM name a policy for references. It accepts any arguments. */
-export function hasPolicy(args: CommandArgs): boolean {
+export function hasReferencePolicy(args: CommandArgs): boolean {
   let arg = 2;
-  while (arg + 1 < args.count && !isSymbol(args, arg, '*')) {
+  while (arg + 1 < args.count && !isCharArg(args, arg, '*')) {
     if (isWord(args, arg, 'maxlen') || isWord(args, arg, 'minid')) {
-      arg += isSymbol(args, arg + 1, '~') || isSymbol(args, arg + 1, '=') ? 3 : 2;
+      arg += isCharArg(args, arg + 1, '~') || isCharArg(args, arg + 1, '=') ? 3 : 2;
     } else if (isWord(args, arg, 'limit')) arg += 2;
     else if (isWord(args, arg, 'nomkstream')) arg += 1;
     else break;
@@ -131,7 +131,7 @@ function fillsBlock(stream: Stream, first: number, count: number): boolean {
 /** Removes up to `maxCount` of the oldest `candidates` entries, and skips referenced ones. Returns their number. */
 function* removeUnreferenced(
   stream: Stream,
-  references: References,
+  references: GroupReferences,
   candidates: number,
   maxCount: number,
 ): Steps<number> {
@@ -141,7 +141,7 @@ function* removeUnreferenced(
   let kept = 0;
   let run = 0;
   for (let seen = 0; seen < end && removed + run < maxCount; seen += 1) {
-    if (yield* references.isReferenced(idAt(stream.cursorAt(kept + run)))) {
+    if (yield* references.isReferenced(entryIdAt(stream.cursorAt(kept + run)))) {
       if (run > 0) stream.removeRange(kept, run);
       removed += run;
       kept += 1;

@@ -1,21 +1,21 @@
 /** XADD, XTRIM, XDEL and XSETID: the commands that change a stream's entries. */
-import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
 import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
 import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { elementSpan, newCollection, notifyChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
-import { runSteps, sliced, type Steps } from '../slicing/sliced.ts';
+import { runSteps, runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
-import { abort, idArg, isSymbol, longAt, parseOpenId } from './stream-args.ts';
+import { abort, idArg, isCharArg, longAt, parseWildcardId } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
-import { hasPolicy, Trimming } from './trimming.ts';
+import { hasReferencePolicy, TrimOptions } from './trimming.ts';
 
 const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count:integer]';
 const NOT_ABOVE_LAST = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -33,16 +33,16 @@ const xadd: Row = {
   needsFeature,
   run(call): void {
     const { args, reply } = call;
-    const trimming = new Trimming();
+    const trimming = new TrimOptions();
     let mayCreate = true;
     let wanted: StreamId | Long | undefined;
     let arg = 2;
-    while (wanted === undefined && arg < args.count && !isSymbol(args, arg, '*')) {
+    while (wanted === undefined && arg < args.count && !isCharArg(args, arg, '*')) {
       const isNoCreate = call.isWord(arg, 'nomkstream');
       const next = isNoCreate ? arg + 1 : trimming.parse(args, arg);
       if (isNoCreate) mayCreate = false;
       if (next > arg) arg = next;
-      else wanted = parseOpenId(args, arg) ?? idArg(args, arg);
+      else wanted = parseWildcardId(args, arg) ?? idArg(args, arg);
     }
     trimming.validate(false);
     const first = arg + 1;
@@ -64,10 +64,10 @@ const xadd: Row = {
 };
 
 function needsFeature(args: CommandArgs): string {
-  return hasPolicy(args) ? REDIS_8_COMMANDS : COLLECTIONS;
+  return hasReferencePolicy(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS;
 }
 
-function* trim(call: Call, trimming: Trimming, stream: Stream): Steps {
+function* trim(call: Call, trimming: TrimOptions, stream: Stream): Steps {
   if ((yield* trimming.applyInSteps(stream)) > 0) notify(call, 'xtrim', 1);
 }
 
@@ -90,8 +90,8 @@ const xtrim: Row = {
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
   needsFeature,
-  ...sliced(function* (call): Steps {
-    const trimming = new Trimming();
+  ...runsInSlices(function* (call): Steps {
+    const trimming = new TrimOptions();
     for (let arg = 2; arg < call.args.count; ) {
       const next = trimming.parse(call.args, arg);
       arg = next > arg ? next : abort(SYNTAX_ERROR);
@@ -105,7 +105,7 @@ const xtrim: Row = {
   }),
 };
 
-const DELETIONS: Batches<Stream> = {
+const DELETIONS: ArgumentBatches<Stream> = {
   first: 2,
   width: 1,
   run(call, first, end, stream): number {

@@ -1,14 +1,14 @@
 /** XCLAIM and XAUTOCLAIM: hand pending entries to another consumer. */
-import type { Consumer, Pending, StreamGroup } from '@torc/collections/types/stream-group';
+import type { Consumer, PendingStreamEntry, StreamGroup } from '@torc/collections/types/stream-group';
 import { addLong, type Long, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { int64At, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
-import { requireGroup, seenConsumer, STEP_ENTRIES } from './stream-access.ts';
-import { abort, amountAt, idArg, longAt, parseId, startArg } from './stream-args.ts';
+import { requireGroup, touchConsumer, ENTRIES_PER_YIELD } from './stream-access.ts';
+import { abort, safeIntegerAt, idArg, longAt, parseId, startIdArg } from './stream-args.ts';
 import { replyEntry, replyId } from './stream-reply.ts';
 
 /** XAUTOCLAIM examines this many pending entries for each one that it may claim. */
@@ -38,12 +38,12 @@ class Claims {
     this.deliveredAtMs = this.nowMs;
   }
 
-  takeIfIdle({ id, deliveredAtMs, deliveries }: Pending): void {
+  takeIfIdle({ id, deliveredAtMs, deliveries }: PendingStreamEntry): void {
     if (Math.max(0, this.nowMs - deliveredAtMs) >= this.#minIdleMs) this.take(id, deliveries);
   }
 
   take(id: StreamId, formerDeliveries: Long): void {
-    this.#consumer ??= seenConsumer(this.#call, this.#group, 1, 3, false);
+    this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, false);
     const deliveries = this.deliveries >= 0 ? this.deliveries : addLong(formerDeliveries, this.isIdOnly ? 0 : 1);
     this.#group.setPending({ id, owner: this.#consumer.number, deliveredAtMs: this.deliveredAtMs, deliveries });
     this.ids.push(id);
@@ -52,14 +52,14 @@ class Claims {
   /** Records the attempt of a consumer that got nothing, and writes the claimed entries. */
   *finish(): Steps {
     const { reply } = this.#call;
-    this.#consumer ??= seenConsumer(this.#call, this.#group, 1, 3, true);
+    this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, true);
     reply.array(this.ids.length);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (const id of this.ids) {
       const entry = this.isIdOnly ? undefined : this.#group.stream.get(id);
       if (this.isIdOnly) replyId(reply, id);
       else replyEntry(reply, id, entry);
-      if (pace.endsStep(entry?.length ?? 0)) yield;
+      if (pace.shouldYield(entry?.length ?? 0)) yield;
     }
   }
 }
@@ -77,19 +77,19 @@ const xclaim: Row = {
   isQuick: false,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'update'] }],
-  ...sliced(claim),
+  ...runsInSlices(claim),
 };
 
 function* claim(call: Call): Steps {
   const { args } = call;
   const group = requireGroup(call);
-  const claims = new Claims(call, group, amountAt(args, 4, 'ERR Invalid min-idle-time argument for XCLAIM'));
+  const claims = new Claims(call, group, safeIntegerAt(args, 4, 'ERR Invalid min-idle-time argument for XCLAIM'));
   const ids: StreamId[] = [];
   for (let arg = 5; arg < args.count; arg += 1) {
     const id = parseId(args, arg);
     if (id === undefined) break;
     ids.push(id);
-    if (ids.length % STEP_ENTRIES === 0) yield;
+    if (ids.length % ENTRIES_PER_YIELD === 0) yield;
   }
   const { isForced, lastId } = parseClaimOptions(call, 5 + ids.length, claims);
   if (lastId.compare(group.lastDeliveredId) > 0) {
@@ -101,7 +101,7 @@ function* claim(call: Call): Steps {
     if (!group.stream.has(id)) group.removePending(id);
     else if (pending !== undefined) claims.takeIfIdle(pending);
     else if (isForced) claims.take(id, 1);
-    if ((index + 1) % STEP_ENTRIES === 0) yield;
+    if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
   }
   yield* claims.finish();
 }
@@ -117,8 +117,8 @@ function parseClaimOptions(call: Call, first: number, claims: Claims): { isForce
     if (call.isWord(arg, 'force')) isForced = true;
     else if (call.isWord(arg, 'justid')) claims.isIdOnly = true;
     else {
-      if (isOption('idle')) atMs = claims.nowMs - amountAt(args, arg + 1, invalid('IDLE'));
-      else if (isOption('time')) atMs = amountAt(args, arg + 1, invalid('TIME'));
+      if (isOption('idle')) atMs = claims.nowMs - safeIntegerAt(args, arg + 1, invalid('IDLE'));
+      else if (isOption('time')) atMs = safeIntegerAt(args, arg + 1, invalid('TIME'));
       else if (isOption('retrycount')) claims.deliveries = longAt(args, arg + 1, invalid('RETRYCOUNT'));
       else if (isOption('lastid')) lastId = idArg(args, arg + 1);
       else abort(`ERR Unrecognized XCLAIM option '${call.text(arg)}'`);
@@ -141,13 +141,13 @@ const xautoclaim: Row = {
   isQuick: false,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...sliced(autoClaim),
+  ...runsInSlices(autoClaim),
 };
 
 function* autoClaim(call: Call): Steps {
   const { args, reply } = call;
-  const minIdleMs = amountAt(args, 4, 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
-  const start = startArg(args, 5);
+  const minIdleMs = safeIntegerAt(args, 4, 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
+  const start = startIdArg(args, 5);
   const { limit, isIdOnly } = parseAutoClaimOptions(call);
   const group = requireGroup(call);
   const claims = new Claims(call, group, minIdleMs);
@@ -161,7 +161,7 @@ function* autoClaim(call: Call): Steps {
     else if (group.removePending(id)) deleted.push(id);
     const next = id.next();
     pending = next && group.pendingFrom(next);
-    if (attempt % STEP_ENTRIES === 0) yield;
+    if (attempt % ENTRIES_PER_YIELD === 0) yield;
   }
   reply.array(3);
   replyId(reply, pending?.id ?? ZERO_ID);
@@ -169,7 +169,7 @@ function* autoClaim(call: Call): Steps {
   reply.array(deleted.length);
   for (const [index, id] of deleted.entries()) {
     replyId(reply, id);
-    if ((index + 1) % STEP_ENTRIES === 0) yield;
+    if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
   }
 }
 

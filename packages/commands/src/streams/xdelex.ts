@@ -1,15 +1,15 @@
 /** XDELEX and XACKDEL: delete entries by their IDs, with a policy for the groups that refer to them. */
-import { REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import { FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import type { Stream } from '@torc/collections/types/stream';
 import type { StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { notify } from '../pubsub/notify.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { POLICY_SYNTAX, policyAt, type ReferencePolicy, References } from './references.ts';
-import { findGroup, lookUpStream, openStream, STEP_ENTRIES } from './stream-access.ts';
-import { abort, amountAt, idArg } from './stream-args.ts';
+import { POLICY_SYNTAX, policyAt, type ReferencePolicy, GroupReferences } from './references.ts';
+import { findGroup, lookUpStream, openStream, ENTRIES_PER_YIELD } from './stream-access.ts';
+import { abort, safeIntegerAt, idArg } from './stream-args.ts';
 
 /** The reply for each ID. */
 const NOT_FOUND = -1;
@@ -23,7 +23,7 @@ const SHARED: Partial<Row> = {
   writes: true,
   flags: ['fast'],
   isQuick: false,
-  needsFeature: REDIS_8_COMMANDS,
+  needsFeature: FEATURE_REDIS_8_COMMANDS,
 };
 
 interface Deletion {
@@ -40,7 +40,7 @@ const xdelex: Row = {
   summary: 'Deletes entries of a stream. Returns for each ID 1 (deleted), -1 (not found) or 2 (still referenced).',
   syntax: `key ${POLICY_SYNTAX} IDS {numids:integer id ...}`,
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...sliced((call) => {
+  ...runsInSlices((call) => {
     const stream = openStream(call, 1);
     const deletion = parseDeletion(call, 2);
     return stream === undefined ? replyNotFound(call, deletion) : deleteEntries(call, deletion, stream);
@@ -54,7 +54,7 @@ const xackdel: Row = {
   summary: 'Acknowledges pending entries of a group, and deletes them like XDELEX.',
   syntax: `key group ${POLICY_SYNTAX} IDS {numids:integer id ...}`,
   keySpecs: [{ flags: ['RW', 'update', 'delete'] }],
-  ...sliced((call) => {
+  ...runsInSlices((call) => {
     const group = findGroup(call, lookUpStream(call, 1), 2);
     const deletion = parseDeletion(call, 3);
     return group === undefined ? replyNotFound(call, deletion) : deleteEntries(call, deletion, group.stream, group);
@@ -64,7 +64,7 @@ const xackdel: Row = {
 /** With a group, only its pending entries are deleted, and they are acknowledged first. */
 function* deleteEntries(call: Call, { policy, first, count }: Deletion, stream: Stream, group?: StreamGroup): Steps {
   const { args, reply } = call;
-  const references = new References(stream);
+  const references = new GroupReferences(stream);
   const { length } = stream;
   reply.array(count);
   for (let index = 0; index < count; index += 1) {
@@ -76,7 +76,7 @@ function* deleteEntries(call: Call, { policy, first, count }: Deletion, stream: 
       if (policy === 'delref') yield* references.removePending(id);
       reply.integer(stream.delete(id) || group !== undefined ? DELETED : NOT_FOUND);
     }
-    if ((index + 1) % STEP_ENTRIES === 0) yield;
+    if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
   }
   if (stream.length < length) notify(call, 'xdel', 1);
 }
@@ -85,7 +85,7 @@ function* replyNotFound({ reply }: Call, { count }: Deletion): Steps {
   reply.array(count);
   for (let done = 1; done <= count; done += 1) {
     reply.integer(NOT_FOUND);
-    if (done % STEP_ENTRIES === 0) yield;
+    if (done % ENTRIES_PER_YIELD === 0) yield;
   }
 }
 
@@ -98,7 +98,7 @@ function parseDeletion(call: Call, firstOption: number): Deletion {
   for (let arg = firstOption; arg < args.count; ) {
     if (call.isWord(arg, 'ids') && arg + 1 < args.count) {
       first = arg + 2;
-      count = amountAt(args, arg + 1, INVALID_COUNT);
+      count = safeIntegerAt(args, arg + 1, INVALID_COUNT);
       if (count < 1) abort(INVALID_COUNT);
       if (count > args.count - first) abort('ERR The `numids` parameter must match the number of arguments');
       arg = first + count;

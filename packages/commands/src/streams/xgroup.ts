@@ -6,15 +6,15 @@ import type { Call } from '../call.ts';
 import { argSpan, elementSpan, newCollection, notifyChange } from '../collection-access.ts';
 import { badSubcommand } from '../errors.ts';
 import { notify } from '../pubsub/notify.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
-import type { Container } from '../table/row.ts';
-import { createConsumer, findGroup, openStream, requireSubcommandGroup, STEP_ENTRIES } from './stream-access.ts';
-import { abort, idArg, isSymbol, longAt, positionArg } from './stream-args.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import type { ContainerRow } from '../table/row.ts';
+import { createConsumer, findGroup, openStream, requireSubcommandGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
+import { abort, idArg, isCharArg, longAt, idOrBoundArg } from './stream-args.ts';
 
 const NEEDS_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
 
-export const xgroup: Container = {
+export const xgroup: ContainerRow = {
   name: 'xgroup',
   since: '5.0.0',
   helpSince: '5.0.0',
@@ -46,7 +46,7 @@ export const xgroup: Container = {
       complexity: 'O(log N) per pending entry',
       syntax: 'key group consumer',
       keySpecs: [{ flags: ['RW', 'delete'], first: 2 }],
-      ...sliced(deleteConsumer),
+      ...runsInSlices(deleteConsumer),
     },
     destroy: {
       summary: 'Removes a group with its consumers and pending entries.',
@@ -74,7 +74,7 @@ function create(call: Call): void {
   const { entriesRead, makesStream } = parseOptions(call, true);
   const existing = makesStream ? openStream(call, 2) : requireStream(call);
   if (args.count > 8) abort(badSubcommand(args, 'XGROUP'));
-  const id = isSymbol(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : idArg(args, 4);
+  const id = isCharArg(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : idArg(args, 4);
   if (findGroup(call, existing, 3) !== undefined) abort('BUSYGROUP Consumer Group name already exists');
   const stream = existing ?? new Stream(newCollection(call, 2, STREAM_SHAPE));
   const group = StreamGroup.create(stream, elementSpan(call, 3));
@@ -90,7 +90,7 @@ function setId(call: Call): void {
   const { entriesRead } = parseOptions(call, false);
   const group = requireSubcommandGroup(call, requireStream(call));
   if (args.count > 7) abort(badSubcommand(args, 'XGROUP'));
-  group.lastDeliveredId = isSymbol(args, 4, '$') ? group.stream.lastId : positionArg(args, 4);
+  group.lastDeliveredId = isCharArg(args, 4, '$') ? group.stream.lastId : idOrBoundArg(args, 4);
   group.entriesRead = atMostAdded(entriesRead, group.stream);
   group.save();
   notify(call, 'xgroup-setid', 2);
@@ -103,7 +103,7 @@ function* deleteConsumer(call: Call): Steps {
   if (consumer === undefined) return call.reply.integer(0);
   const { count } = group.pendingRanks(consumer);
   const removal = group.removeConsumer(consumer);
-  for (let done = 1; removal.next().done !== true; done += 1) if (done % STEP_ENTRIES === 0) yield;
+  for (let done = 1; removal.next().done !== true; done += 1) if (done % ENTRIES_PER_YIELD === 0) yield;
   notify(call, 'xgroup-delconsumer', 2);
   call.reply.integer(count);
 }

@@ -1,5 +1,5 @@
 /** XINFO: describes a stream, its groups and their consumers. */
-import { idAt, type Stream } from '@torc/collections/types/stream';
+import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import type { Long } from '@torc/collections/types/stream-id';
 import { StreamProgress } from '@torc/collections/types/stream-progress';
@@ -7,10 +7,10 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { replySpan } from '../collection-access.ts';
 import { badSubcommand } from '../errors.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
-import type { Container } from '../table/row.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import type { ContainerRow } from '../table/row.ts';
 import { lookUpStream, NO_SUCH_KEY, requireSubcommandGroup } from './stream-access.ts';
-import { abort, amountAt } from './stream-args.ts';
+import { abort, safeIntegerAt } from './stream-args.ts';
 import { replyEntries, replyEntry, replyId } from './stream-reply.ts';
 import { visitPending } from './xpending.ts';
 
@@ -18,7 +18,7 @@ const DEFAULT_FULL_COUNT = 10;
 /** There is no radix tree, but clients expect its sizes. They are those of a tree with this many entries per key. */
 const ENTRIES_PER_RADIX_KEY = 100;
 
-export const xinfo: Container = {
+export const xinfo: ContainerRow = {
   name: 'xinfo',
   since: '5.0.0',
   helpSince: '5.0.0',
@@ -30,19 +30,19 @@ export const xinfo: Container = {
       complexity: 'O(log N) per consumer',
       syntax: 'key group',
       tips: ['nondeterministic_output'],
-      ...sliced(listConsumers),
+      ...runsInSlices(listConsumers),
     },
     groups: {
       summary: 'Lists the groups of a stream.',
       complexity: 'O(log N) per group',
       syntax: 'key',
-      ...sliced(listGroups),
+      ...runsInSlices(listGroups),
     },
     stream: {
       summary: 'Describes a stream. FULL adds entries, groups, consumers and pending entries.',
       complexity: 'O(log N) per item of the reply',
       syntax: 'key [FULL [COUNT count:integer]]',
-      ...sliced(describeStream),
+      ...runsInSlices(describeStream),
     },
   },
 };
@@ -134,7 +134,7 @@ function fullLimit(call: Call): number | undefined {
   if (args.count === 3) return undefined;
   const isValid = call.isWord(3, 'full') && (args.count === 4 || (args.count === 6 && call.isWord(4, 'count')));
   if (!isValid) abort(badSubcommand(args, 'XINFO'));
-  const count = args.count === 6 ? amountAt(args, 5) : -1;
+  const count = args.count === 6 ? safeIntegerAt(args, 5) : -1;
   if (count === 0) return Infinity;
   return count < 0 ? DEFAULT_FULL_COUNT : count;
 }
@@ -142,7 +142,7 @@ function fullLimit(call: Call): number | undefined {
 function writeEntryAt(reply: ReplyBuffer, stream: Stream, rank: number): void {
   if (stream.length === 0) return reply.null();
   const cursor = stream.cursorAt(rank);
-  replyEntry(reply, idAt(cursor), cursor.value());
+  replyEntry(reply, entryIdAt(cursor), cursor.value());
 }
 
 function* writeGroup(reply: ReplyBuffer, group: StreamGroup, progress: StreamProgress, limit: number): Steps {

@@ -1,13 +1,13 @@
 /** XPENDING: lists the entries that a group has delivered, and that have not been acknowledged. */
-import { idAt } from '@torc/collections/types/stream';
-import type { Pending, Ranks, StreamGroup } from '@torc/collections/types/stream-group';
+import { entryIdAt } from '@torc/collections/types/stream';
+import type { PendingStreamEntry, RankRange, StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argSpan, replySpan } from '../collection-access.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { requireGroup, STEP_ENTRIES } from './stream-access.ts';
-import { abort, amountAt, endArg, startArg } from './stream-args.ts';
+import { requireGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
+import { abort, safeIntegerAt, endIdArg, startIdArg } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 
 export const xpending: Row = {
@@ -19,19 +19,19 @@ export const xpending: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...sliced((call) => (call.args.count === 3 ? summarize(call) : list(call))),
+  ...runsInSlices((call) => (call.args.count === 3 ? summarize(call) : list(call))),
 };
 
 /** Visits the pending entries with these ranks, until `visit` returns false. */
 export function* visitPending(
   group: StreamGroup,
-  { first, count }: Ranks,
-  visit: (pending: Pending) => boolean,
+  { first, count }: RankRange,
+  visit: (pending: PendingStreamEntry) => boolean,
 ): Steps {
   const cursor = group.cursorAt(first);
   for (let done = 1; done <= count && visit(group.pendingAt(cursor)); done += 1) {
     cursor.next();
-    if (done % STEP_ENTRIES === 0) yield;
+    if (done % ENTRIES_PER_YIELD === 0) yield;
   }
 }
 
@@ -46,8 +46,8 @@ function* summarize(call: Call): Steps {
     reply.null();
     return reply.nullArray();
   }
-  replyId(reply, idAt(group.cursorAt(first)));
-  replyId(reply, idAt(group.cursorAt(first + count - 1)));
+  replyId(reply, entryIdAt(group.cursorAt(first)));
+  replyId(reply, entryIdAt(group.cursorAt(first + count - 1)));
   const consumers = group.consumers();
   const listAt = reply.end;
   let listed = 0;
@@ -69,11 +69,11 @@ function* list(call: Call): Steps {
   const { args, reply } = call;
   if (args.count < 6 || args.count > 9) abort(SYNTAX_ERROR);
   const hasIdle = call.isWord(3, 'idle');
-  const minIdleMs = hasIdle ? amountAt(args, 4) : 0;
+  const minIdleMs = hasIdle ? safeIntegerAt(args, 4) : 0;
   const at = hasIdle ? 5 : 3;
   if (at + 2 >= args.count) abort(SYNTAX_ERROR);
-  const limit = amountAt(args, at + 2);
-  const [start, end] = [startArg(args, at), endArg(args, at + 1)];
+  const limit = safeIntegerAt(args, at + 2);
+  const [start, end] = [startIdArg(args, at), endIdArg(args, at + 1)];
   const group = requireGroup(call);
   const hasConsumer = at + 3 < args.count;
   const consumer = hasConsumer ? group.consumer(argSpan(call, at + 3)) : undefined;

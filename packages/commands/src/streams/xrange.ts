@@ -1,10 +1,10 @@
 /** XLEN, XRANGE and XREVRANGE. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpStream } from './stream-access.ts';
-import { abort, amountAt, endArg, startArg } from './stream-args.ts';
+import { abort, safeIntegerAt, endIdArg, startIdArg } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
 const xlen: Row = {
@@ -26,17 +26,17 @@ function rangeRow(name: string, isReversed: boolean): Row {
     syntax: `key ${isReversed ? 'end start' : 'start end'} [COUNT count:integer]`,
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'] }],
-    ...sliced((call) => range(call, isReversed)),
+    ...runsInSlices((call) => range(call, isReversed)),
   };
 }
 
 function* range(call: Call, isReversed: boolean): Steps {
   const { args, reply } = call;
-  const start = startArg(args, isReversed ? 3 : 2);
-  const end = endArg(args, isReversed ? 2 : 3);
+  const start = startIdArg(args, isReversed ? 3 : 2);
+  const end = endIdArg(args, isReversed ? 2 : 3);
   let limit = Infinity;
   for (let arg = 4; arg < args.count; arg += 2) {
-    limit = call.isWord(arg, 'count') && arg + 1 < args.count ? amountAt(args, arg + 1) : abort(SYNTAX_ERROR);
+    limit = call.isWord(arg, 'count') && arg + 1 < args.count ? safeIntegerAt(args, arg + 1) : abort(SYNTAX_ERROR);
   }
   const stream = lookUpStream(call, 1);
   if (stream === undefined) return reply.array(0);

@@ -1,20 +1,20 @@
 /** XREAD: reads several streams from given IDs on, and can wait for new entries. */
-import { COLLECTIONS, REDIS_8_COMMANDS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { STREAM } from '@torc/base/record/value-type';
-import { idAt, Stream } from '@torc/collections/types/stream';
+import { entryIdAt, Stream } from '@torc/collections/types/stream';
 import { type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import type { CommandArgs, Words } from '../args.ts';
-import { wordsOf } from '../blocking/blocking.ts';
+import type { CommandArgs, CommandWords } from '../args.ts';
+import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { blocksOnStreams, limitOf } from './read-blocking.ts';
+import { blocksOnStreams, entryLimitOf } from './read-blocking.ts';
 import { parseReadOptions, streamKeys } from './read-options.ts';
 import { ReadReply } from './read-reply.ts';
 import { lookUpStream, openStream } from './stream-access.ts';
-import { abort, idArg, isSymbol } from './stream-args.ts';
+import { abort, idArg, isCharArg } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
 export const xread: Row = {
@@ -25,18 +25,18 @@ export const xread: Row = {
   syntax: '[COUNT count:integer] [BLOCK milliseconds:integer] STREAMS {key ... id ...}',
   flags: ['readonly', 'blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
-  needsFeature: (args) => (readsLastEntry(args) ? REDIS_8_COMMANDS : COLLECTIONS),
+  needsFeature: (args) => (readsLastEntry(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS),
   blocking: { ...blocksOnStreams(false), isReady, resolve },
-  ...sliced(read),
+  ...runsInSlices(read),
 };
 
 function* read(call: Call): Steps {
   const options = parseReadOptions(call.args, false);
   const { firstKey, keyCount } = options;
   const reply = new ReadReply(call, keyCount);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
-    if (pace.endsStep(0)) yield;
+    if (pace.shouldYield(0)) yield;
     // A waiting client keeps waiting if the key now has another type.
     const stream = call.isWoken ? openIfStream(call, arg) : lookUpStream(call, arg);
     const after = afterId(call, stream, arg + keyCount);
@@ -44,24 +44,24 @@ function* read(call: Call): Steps {
     const first = stream.countThrough(after);
     if (first === stream.length) continue;
     reply.addKey(arg);
-    yield* replyEntries(call.reply, stream, first, Math.min(stream.length - first, limitOf(call, options)));
+    yield* replyEntries(call.reply, stream, first, Math.min(stream.length - first, entryLimitOf(call, options)));
     yield;
   }
   reply.finish();
 }
 
 function afterId({ args }: Call, stream: Stream | undefined, arg: number): StreamId {
-  if (isSymbol(args, arg, '>')) {
+  if (isCharArg(args, arg, '>')) {
     abort('ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.');
   }
-  if (isSymbol(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
-  if (!isSymbol(args, arg, '+')) return idArg(args, arg);
-  return stream === undefined || stream.length < 2 ? ZERO_ID : idAt(stream.cursorAt(stream.length - 2));
+  if (isCharArg(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
+  if (!isCharArg(args, arg, '+')) return idArg(args, arg);
+  return stream === undefined || stream.length < 2 ? ZERO_ID : entryIdAt(stream.cursorAt(stream.length - 2));
 }
 
 function readsLastEntry(args: CommandArgs): boolean {
   const keys = streamKeys(args);
-  return keys.some((arg) => isSymbol(args, arg + keys.length, '+'));
+  return keys.some((arg) => isCharArg(args, arg + keys.length, '+'));
 }
 
 function openIfStream(call: Call, arg: number): Stream | undefined {
@@ -76,13 +76,13 @@ function isReady(call: Call, arg: number): boolean {
 }
 
 /** Replaces each `$` with the last ID, so that a later run returns the entries that were added meanwhile. */
-function resolve(call: Call): Words | undefined {
+function resolve(call: Call): CommandWords | undefined {
   const { args } = call;
   const { firstKey, keyCount } = parseReadOptions(args, false);
   let words: (string | Uint8Array)[] | undefined;
   for (let arg = firstKey + keyCount; arg < args.count; arg += 1) {
-    if (!isSymbol(args, arg, '$')) continue;
-    words ??= wordsOf(args);
+    if (!isCharArg(args, arg, '$')) continue;
+    words ??= sliceArgs(args);
     words[arg] = afterId(call, openStream(call, arg - keyCount), arg).toString();
   }
   return words;

@@ -1,21 +1,21 @@
 /** XREADGROUP and XACK: deliver entries to the consumers of a group, and acknowledge them. */
 import { STREAM } from '@torc/base/record/value-type';
-import { idAt } from '@torc/collections/types/stream';
-import type { Consumer, Ranks, StreamGroup } from '@torc/collections/types/stream-group';
+import { entryIdAt } from '@torc/collections/types/stream';
+import type { Consumer, RankRange, StreamGroup } from '@torc/collections/types/stream-group';
 import { addLong, type StreamId } from '@torc/collections/types/stream-id';
 import { StreamProgress } from '@torc/collections/types/stream-progress';
 import { argText } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { readKey } from '../key-access.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { blocksOnStreams, limitOf } from './read-blocking.ts';
+import { blocksOnStreams, entryLimitOf } from './read-blocking.ts';
 import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
 import { ReadReply } from './read-reply.ts';
-import { findGroup, lookUpStream, noKeyOrGroup, openStream, seenConsumer } from './stream-access.ts';
-import { abort, idArg, isSymbol } from './stream-args.ts';
+import { findGroup, lookUpStream, noGroupError, openStream, touchConsumer } from './stream-access.ts';
+import { abort, idArg, isCharArg } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
 
 interface Source {
@@ -34,22 +34,22 @@ const xreadgroup: Row = {
   flags: ['blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', first: 4, last: -1, limit: 2, find: streamKeys }],
   blocking: { ...blocksOnStreams(true), isReady },
-  ...sliced(read),
+  ...runsInSlices(read),
 };
 
 function* read(call: Call): Steps {
   const options = parseReadOptions(call.args, true);
-  const pace = new Pace();
+  const pace = new YieldPacer();
   const sources = yield* openSources(call, options, pace);
-  const limit = limitOf(call, options);
+  const limit = entryLimitOf(call, options);
   const reply = new ReadReply(call, sources.length);
   for (const [index, { group, after }] of sources.entries()) {
-    if (pace.endsStep(0)) yield;
+    if (pace.shouldYield(0)) yield;
     const { length } = group.stream;
     const first = after === undefined ? group.stream.countThrough(group.lastDeliveredId) : 0;
     const isEmpty = after === undefined && first === length;
     const keyArg = options.firstKey + index;
-    const consumer = seenConsumer(call, group, keyArg, options.groupArg + 1, isEmpty);
+    const consumer = touchConsumer(call, group, keyArg, options.groupArg + 1, isEmpty);
     if (isEmpty) continue;
     reply.addKey(keyArg);
     if (after !== undefined) yield* redeliver(call, group, consumer, after, limit, pace);
@@ -62,7 +62,7 @@ function* read(call: Call): Steps {
 }
 
 /** Validates all keys and IDs. A key that is named twice is opened once. */
-function* openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions, pace: Pace): Steps<Source[]> {
+function* openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions, pace: YieldPacer): Steps<Source[]> {
   const { args } = call;
   const opened = keyCount > 1 ? new Map<string, StreamGroup>() : undefined;
   const sources: Source[] = [];
@@ -71,9 +71,9 @@ function* openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions,
     const group = opened?.get(name) ?? openGroup(call, arg, groupArg);
     opened?.set(name, group);
     const idAtArg = arg + keyCount;
-    for (const symbol of '$+') if (isSymbol(args, idAtArg, symbol)) abort(meaningless(symbol));
-    sources.push({ group, after: isSymbol(args, idAtArg, '>') ? undefined : idArg(args, idAtArg) });
-    if (pace.endsStep(0)) yield;
+    for (const symbol of '$+') if (isCharArg(args, idAtArg, symbol)) abort(meaningless(symbol));
+    sources.push({ group, after: isCharArg(args, idAtArg, '>') ? undefined : idArg(args, idAtArg) });
+    if (pace.shouldYield(0)) yield;
   }
   return sources;
 }
@@ -85,7 +85,7 @@ function meaningless(symbol: string): string {
 function openGroup(call: Call, keyArg: number, groupArg: number): StreamGroup {
   if (!call.isWoken) {
     const group = findGroup(call, lookUpStream(call, keyArg), groupArg);
-    return group ?? abort(`${noKeyOrGroup(call, keyArg, groupArg)} in XREADGROUP with GROUP option`);
+    return group ?? abort(`${noGroupError(call, keyArg, groupArg)} in XREADGROUP with GROUP option`);
   }
   if (!readKey(call, keyArg) || call.view.type !== STREAM) abort('UNBLOCKED the stream key no longer exists');
   const group = findGroup(call, openStream(call, keyArg), groupArg);
@@ -97,8 +97,8 @@ function* deliver(
   call: Call,
   group: StreamGroup,
   owner: Consumer | undefined,
-  { first, count }: Ranks,
-  pace: Pace,
+  { first, count }: RankRange,
+  pace: YieldPacer,
 ): Steps {
   const { reply } = call;
   const progress = new StreamProgress(group.stream);
@@ -106,13 +106,13 @@ function* deliver(
   reply.array(count);
   let cursor = group.stream.cursorAt(first);
   for (let done = 1; done <= count; done += 1) {
-    const id = idAt(cursor);
+    const id = entryIdAt(cursor);
     const entry = cursor.value();
     replyEntry(reply, id, entry);
     group.entriesRead = progress.afterReading(id, group);
     group.lastDeliveredId = id;
     if (owner !== undefined) group.setPending({ id, owner: owner.number, deliveredAtMs, deliveries: 1 });
-    if (pace.endsStep(entry.length)) {
+    if (pace.shouldYield(entry.length)) {
       yield;
       cursor = group.stream.cursorAt(first + done);
     } else if (done < count) cursor.next();
@@ -127,7 +127,7 @@ function* redeliver(
   consumer: Consumer,
   after: StreamId,
   limit: number,
-  pace: Pace,
+  pace: YieldPacer,
 ): Steps {
   const from = after.next();
   if (from === undefined) return reply.array(0);
@@ -140,7 +140,7 @@ function* redeliver(
     const entry = group.stream.get(id);
     replyEntry(reply, id, entry);
     if (entry !== undefined) group.setPending({ id, owner, deliveredAtMs, deliveries: addLong(deliveries, 1) });
-    if (pace.endsStep(entry?.length ?? 0)) yield;
+    if (pace.shouldYield(entry?.length ?? 0)) yield;
   }
 }
 
@@ -149,7 +149,7 @@ function isReady(call: Call, arg: number): boolean {
   return group === undefined || group.stream.countThrough(group.lastDeliveredId) < group.stream.length;
 }
 
-const ACKNOWLEDGEMENTS: Batches<StreamGroup> = {
+const ACKNOWLEDGEMENTS: ArgumentBatches<StreamGroup> = {
   first: 3,
   width: 1,
   run(call, first, end, group): number {

@@ -36,7 +36,12 @@ export function hasBadDigest(comparison: Comparison, { starts, ends }: CommandAr
 }
 
 /** Whether the key that was read into `current` satisfies the comparison. A missing key differs from every operand. */
-export function satisfies(current: ReadView, comparison: Comparison, args: CommandArgs, operandArg: number): boolean {
+export function passesComparison(
+  current: ReadView,
+  comparison: Comparison,
+  args: CommandArgs,
+  operandArg: number,
+): boolean {
   requireString(current);
   const isEqual = current.live && (usesDigest(comparison) ? hasDigest : hasValue)(current, args, operandArg);
   return isEqual === (comparison === 'ifeq' || comparison === 'ifdeq');

@@ -5,11 +5,11 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { KEEP, readString, requireString, updateKey, WRITE } from '../key-access.ts';
+import { KEEP_VALUE, readString, requireString, updateKey, WRITE_VALUE } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { addInt64, type Int64, INT64_MIN, parseInt64 } from '../values/int64.ts';
-import { rewrite } from '../values/rewrite.ts';
+import { rewriteValue } from '../values/rewrite.ts';
 import { addLongDouble, longDoubleText, parseLongDouble } from './long-double.ts';
 
 /** `sign` selects increment or decrement. `amount` is the name of the step argument; without it, the step is 1. */
@@ -49,7 +49,7 @@ const incrbyfloat: Row = {
     const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = asciiBytes(longDoubleText(sum));
-    rewrite(call, text);
+    rewriteValue(call, text);
     notify(call, 'incrbyfloat', 1);
     reply.value(text);
   },
@@ -68,9 +68,9 @@ function addToCounter(call: Call, by: Int64): void {
     const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
     isNumber = value !== undefined;
     sum = value === undefined ? undefined : addInt64(value, by);
-    if (sum === undefined) return KEEP;
+    if (sum === undefined) return KEEP_VALUE;
     next.value(DIGITS, 0, writeDecimal(sum), current.live ? current.expiresAtMs : 0);
-    return WRITE;
+    return WRITE_VALUE;
   });
   if (!wrote) return call.reply.error(isNumber ? 'ERR increment or decrement would overflow' : NOT_AN_INTEGER);
   notify(call, 'incrby', 1);

@@ -1,13 +1,13 @@
 /** DELEX (Redis) and DELIFEQ (Valkey): commands that delete a key depending on its value. */
 import { STRING } from '@torc/base/record/value-type';
-import { CONDITIONS } from '@torc/base/ports/transport';
+import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
-import { BAD_DIGEST, type Comparison, comparisonAt, hasBadDigest, satisfies } from './comparison.ts';
+import { BAD_DIGEST, type Comparison, comparisonAt, hasBadDigest, passesComparison } from './comparison.ts';
 
 const delex: Row = {
   name: 'delex',
@@ -17,7 +17,7 @@ const delex: Row = {
   since: '8.4.0',
   summary: 'Deletes a key, optionally only if its value or digest passes a comparison.',
   syntax: 'key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]',
-  needsFeature: CONDITIONS,
+  needsFeature: FEATURE_CONDITIONAL_WRITES,
   isHintable: isUnconditional,
   isSeparable: isUnconditional,
   replyIfChanged: ONE_REPLY,
@@ -47,7 +47,7 @@ const delifeq: Row = {
   since: '9.0.0',
   summary: 'Deletes a key if it has the given value.',
   syntax: 'key value',
-  needsFeature: CONDITIONS,
+  needsFeature: FEATURE_CONDITIONAL_WRITES,
   replyIfChanged: ONE_REPLY,
   run(call): void {
     answer(call, readKey(call, 1) && deleteIf(call, 'ifeq', 2));
@@ -56,7 +56,7 @@ const delifeq: Row = {
 
 /** Deletes the key in argument 1, which the caller must just have read, if it satisfies the comparison. */
 function deleteIf(call: Call, comparison: Comparison, operandArg: number): boolean {
-  if (!satisfies(call.view, comparison, call.args, operandArg)) return false;
+  if (!passesComparison(call.view, comparison, call.args, operandArg)) return false;
   call.next.deletion();
   writeKey(call, 1);
   return true;

@@ -1,20 +1,20 @@
 /** GET and the other commands that return whole values, their length or their digest. */
-import { CONDITIONS } from '@torc/base/ports/transport';
+import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { STRING } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
   copyValue,
   countLookup,
-  KEEP,
+  KEEP_VALUE,
   lookUpKey,
   lookUpString,
   readKey,
   requireString,
   updateKey,
-  WRITE,
+  WRITE_VALUE,
 } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
@@ -48,10 +48,10 @@ const getdel: Row = {
     let old: Uint8Array | undefined;
     updateKey(call, 1, (current, next) => {
       requireString(current);
-      if (!current.live) return KEEP;
+      if (!current.live) return KEEP_VALUE;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
-      return WRITE;
+      return WRITE_VALUE;
     });
     if (old !== undefined) notify(call, 'del', 1);
     countLookup(call, 1, old !== undefined);
@@ -91,10 +91,10 @@ function renew(call: Call, value: Uint8Array, expiresAtMs: number): void {
   const wrote = updateKey(call, 1, (current, next) => {
     // Write nothing if the key is missing, or if it has no expiry and none is being set. Setting an expiry equal to the
     // current one does count as a write, as it does with EXPIRE.
-    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return KEEP;
+    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return KEEP_VALUE;
     if (isOver) next.deletion();
     else next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
-    return WRITE;
+    return WRITE_VALUE;
   });
   if (wrote) notify(call, isOver ? 'del' : expiresAtMs === 0 ? 'persist' : 'expire', 1);
 }
@@ -120,7 +120,7 @@ const digest: Row = {
   summary: 'Returns the XXH3 hash of a value in hexadecimal, for use with IFDEQ and IFDNE.',
   complexity: 'O(N)',
   syntax: 'key',
-  needsFeature: CONDITIONS,
+  needsFeature: FEATURE_CONDITIONAL_WRITES,
   run(call): void {
     call.reply.value(lookUpString(call, 1) ? digestOf(call.view) : null);
   },
@@ -151,7 +151,7 @@ const mget: Row = {
   },
 };
 
-const VALUES: Batches = { first: 1, width: 1, run: replyValues };
+const VALUES: ArgumentBatches = { first: 1, width: 1, run: replyValues };
 
 function replyValues(call: Call, first: number, end: number): number {
   const { reply, view } = call;

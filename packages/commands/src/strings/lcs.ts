@@ -5,13 +5,13 @@ import type { Call } from '../call.ts';
 import { lookUpValue, readKey } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { commonSubsequence, type CommonSubsequence, lcsCells, MAX_LCS_CELLS } from './longest-subsequence.ts';
+import { commonSubsequence, type CommonSubsequence, lcsCellCount, MAX_LCS_CELLS } from './longest-subsequence.ts';
 
-interface Asked {
+interface LcsOptions {
   length: boolean;
   positions: boolean;
   lengths: boolean;
-  least: number;
+  minMatchLength: number;
 }
 
 export const lcs: Row = {
@@ -32,7 +32,7 @@ export const lcs: Row = {
     if (typeof asked === 'string') return reply.error(asked);
     const a = lookUpValue(call, 1) ?? new Uint8Array(0);
     const b = lookUpValue(call, 2) ?? new Uint8Array(0);
-    if (lcsCells(a, b) > MAX_LCS_CELLS) {
+    if (lcsCellCount(a, b) > MAX_LCS_CELLS) {
       return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
     }
     const found = commonSubsequence(a, b);
@@ -43,17 +43,17 @@ export const lcs: Row = {
 };
 
 /** Parses the options. A string result is an error reply. */
-function parse(call: Call): Asked | string {
-  const asked: Asked = { length: false, positions: false, lengths: false, least: 0 };
+function parse(call: Call): LcsOptions | string {
+  const asked: LcsOptions = { length: false, positions: false, lengths: false, minMatchLength: 0 };
   for (let at = 3; at < call.args.count; at += 1) {
     if (call.isWord(at, 'idx')) asked.positions = true;
     else if (call.isWord(at, 'len')) asked.length = true;
     else if (call.isWord(at, 'withmatchlen')) asked.lengths = true;
     else if (call.isWord(at, 'minmatchlen') && at + 1 < call.args.count) {
       at += 1;
-      const least = call.int64(at);
-      if (least === undefined) return NOT_AN_INTEGER;
-      asked.least = Math.max(0, clampToSafe(least));
+      const minMatchLength = call.int64(at);
+      if (minMatchLength === undefined) return NOT_AN_INTEGER;
+      asked.minMatchLength = Math.max(0, clampToSafe(minMatchLength));
     } else return SYNTAX_ERROR;
   }
   if (asked.length && asked.positions) {
@@ -62,8 +62,8 @@ function parse(call: Call): Asked | string {
   return asked;
 }
 
-function answerPositions({ reply }: Call, asked: Asked, found: CommonSubsequence): void {
-  const ranges = found.ranges.filter(({ aFrom, aTo }) => aTo - aFrom + 1 >= asked.least);
+function answerPositions({ reply }: Call, asked: LcsOptions, found: CommonSubsequence): void {
+  const ranges = found.ranges.filter(({ aFrom, aTo }) => aTo - aFrom + 1 >= asked.minMatchLength);
   const matches = ranges.map(({ aFrom, aTo, bFrom, bTo }) => [
     [aFrom, aTo],
     [bFrom, bTo],

@@ -17,7 +17,7 @@ export interface CommonSubsequence {
   readonly ranges: readonly CommonRange[];
 }
 
-export function lcsCells(a: Uint8Array, b: Uint8Array): number {
+export function lcsCellCount(a: Uint8Array, b: Uint8Array): number {
   return (a.length + 1) * (b.length + 1);
 }
 
@@ -62,7 +62,7 @@ export function commonSubsequence(a: Uint8Array, b: Uint8Array): CommonSubsequen
 /** The length of the longest common subsequence of every pair of prefixes. */
 function lengthsOf(a: Uint8Array, b: Uint8Array): Uint32Array {
   const width = b.length + 1;
-  const lengths = new Uint32Array(lcsCells(a, b));
+  const lengths = new Uint32Array(lcsCellCount(a, b));
   for (let i = 1; i <= a.length; i += 1) {
     const row = i * width;
     for (let j = 1; j <= b.length; j += 1) {

@@ -2,15 +2,15 @@
  * MSET, MSETNX and MSETEX. They are atomic, except for an MSET across slots of a ring, whose error lists the failed
  * keys.
  */
-import { CONDITIONS } from '@torc/base/ports/transport';
-import { argBytes, type CommandArgs, hasWord, int64At, SYNTAX_ERROR } from '../args.ts';
-import { type Batches, runBatches } from '../argument-batches.ts';
+import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
+import { argLength, type CommandArgs, hasWord, int64At, SYNTAX_ERROR } from '../args.ts';
+import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
-import { readKey, requireSizes, writeArg } from '../key-access.ts';
+import { readKey, requireSizeLimits, writeKeyFromArg } from '../key-access.ts';
 import { notify, notifySet } from '../pubsub/notify.ts';
-import { Pace } from '../slicing/pace.ts';
-import { sliced, type Steps } from '../slicing/sliced.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { ONE_REPLY, type Row } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { StringOptions } from './string-options.ts';
@@ -34,11 +34,11 @@ const mset: Row = {
   },
 };
 
-const PAIRS: Batches = { first: 1, width: 2, run: writePairs, finish: ({ reply }) => reply.ok() };
+const PAIRS: ArgumentBatches = { first: 1, width: 2, run: writePairs, finish: ({ reply }) => reply.ok() };
 
 function writePairs(call: Call, first: number, end: number): number {
   for (let at = first; at < end; at += 2) {
-    writeArg(call, at, at + 1);
+    writeKeyFromArg(call, at, at + 1);
     notify(call, 'set', at);
   }
   return (end - first) / 2;
@@ -46,10 +46,10 @@ function writePairs(call: Call, first: number, end: number): number {
 
 /** Whether the keys of the pairs from `first` up to `end` all have a value if `isPresent`, and else all have none. */
 function* areAll(call: Call, first: number, end: number, isPresent: boolean): Steps<boolean> {
-  const pace = new Pace();
+  const pace = new YieldPacer();
   for (let at = first; at < end; at += 2) {
     if (readKey(call, at) !== isPresent) return false;
-    if (pace.endsStep(argBytes(call.args, at))) yield;
+    if (pace.shouldYield(argLength(call.args, at))) yield;
   }
   return true;
 }
@@ -57,7 +57,7 @@ function* areAll(call: Call, first: number, end: number, isPresent: boolean): St
 function requirePairSizes(call: Call): void {
   const { args } = call;
   for (let at = 1; at < args.count; at += 2) {
-    requireSizes(call, at, argBytes(args, at + 1));
+    requireSizeLimits(call, at, argLength(args, at + 1));
   }
 }
 
@@ -70,14 +70,14 @@ const msetnx: Row = {
   isBlind: false,
   acrossSlots: undefined,
   replyIfChanged: ONE_REPLY,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply } = call;
     if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));
     if (!(yield* areAll(call, 1, args.count, false))) return reply.integer(0);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let at = 1; at < args.count; at += 2) {
       writePairs(call, at, at + 2);
-      if (pace.endsStep(argBytes(args, at + 1))) yield;
+      if (pace.shouldYield(argLength(args, at + 1))) yield;
     }
     reply.integer(1);
   }),
@@ -99,12 +99,12 @@ const msetex: Row = {
   complexity: 'O(N)',
   syntax:
     'numkeys:integer {key value} ... [NX | XX] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
-  needsFeature: CONDITIONS,
+  needsFeature: FEATURE_CONDITIONAL_WRITES,
   // `isBlind` would imply these two traits, but also the reply OK.
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,
   replyIfChanged: ONE_REPLY,
-  ...sliced(function* (call) {
+  ...runsInSlices(function* (call) {
     const { args, reply, view } = call;
     const end = endOfPairs(args);
     if (end === undefined) return reply.error('ERR invalid numkeys value');
@@ -114,11 +114,11 @@ const msetex: Row = {
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     const { condition, keepsExpiry } = options;
     if (condition !== undefined && !(yield* areAll(call, 2, end, condition === 'present'))) return reply.integer(0);
-    const pace = new Pace();
+    const pace = new YieldPacer();
     for (let at = 2; at < end; at += 2) {
-      writeArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
+      writeKeyFromArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
       notifySet(call, at, expiresAtMs);
-      if (pace.endsStep(argBytes(args, at + 1))) yield;
+      if (pace.shouldYield(argLength(args, at + 1))) yield;
     }
     reply.integer(1);
   }),

@@ -5,7 +5,7 @@ import { lookUpString } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
+import { paddedCopy, readLength, rewriteValue } from '../values/rewrite.ts';
 
 const getrange: Row = {
   name: 'getrange',
@@ -77,7 +77,7 @@ const append: Row = {
 function writePart(call: Call, part: Uint8Array, at: number, before: number): void {
   const value = paddedCopy(call, Math.max(before, at + part.length));
   value.set(part, at);
-  rewrite(call, value);
+  rewriteValue(call, value);
   call.reply.integer(value.length);
 }
 

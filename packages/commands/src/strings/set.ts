@@ -1,14 +1,14 @@
 /** SET and its older forms: commands that replace one whole value. */
-import { CONDITIONS } from '@torc/base/ports/transport';
+import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { READ, WRITE as WRITE_ACCESS } from '../acl/user.ts';
 import { hasWord, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { KEEP, lookUpValue, readKey, updateKey, WRITE, writeArg } from '../key-access.ts';
+import { KEEP_VALUE, lookUpValue, readKey, updateKey, WRITE_VALUE, writeKeyFromArg } from '../key-access.ts';
 import { notifySet } from '../pubsub/notify.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
-import { badExpiry, type ExpiryOption, expiryTime } from '../values/expiry.ts';
+import { invalidExpiryError, type ExpiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
-import { BAD_DIGEST, hasBadDigest, hasComparison, satisfies } from './comparison.ts';
+import { BAD_DIGEST, hasBadDigest, hasComparison, passesComparison } from './comparison.ts';
 import { StringOptions } from './string-options.ts';
 
 /** One parser for SET's options is shared by all calls. This is safe because each call uses it synchronously. */
@@ -27,14 +27,14 @@ const set: Row = {
   syntax:
     'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   isQuick: true,
-  needsFeature: (args) => (hasComparison(args, 3) ? CONDITIONS : undefined),
+  needsFeature: (args) => (hasComparison(args, 3) ? FEATURE_CONDITIONAL_WRITES : undefined),
   isBlind: (args) => !hasWord(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasComparison(args, 3),
   replyIfChanged: (args) => (hasWord(args, 3, 'get') ? undefined : OK_REPLY),
   keyAccess: (args) => (hasWord(args, 3, 'get') ? READ | WRITE_ACCESS : WRITE_ACCESS),
   run(call): void {
     const { args, reply } = call;
     if (args.count === 3) {
-      writeArg(call, 1, 2);
+      writeKeyFromArg(call, 1, 2);
       notifySet(call, 1);
       return reply.ok();
     }
@@ -47,9 +47,9 @@ const set: Row = {
 
 function perform(call: Call, expiresAtMs: number): void {
   const { args, reply } = call;
-  const { answersOld, comparison, condition, keepsExpiry, operandArg } = options;
+  const { returnsOld: answersOld, comparison, condition, keepsExpiry, operandArg } = options;
   if (!answersOld && !keepsExpiry && condition === undefined && comparison === undefined) {
-    writeArg(call, 1, 2, expiresAtMs);
+    writeKeyFromArg(call, 1, 2, expiresAtMs);
     notifySet(call, 1, expiresAtMs);
     return reply.ok();
   }
@@ -58,11 +58,11 @@ function perform(call: Call, expiresAtMs: number): void {
   if (isMalformed && condition !== 'absent' && readKey(call, 1)) return reply.error(BAD_DIGEST);
   const old = answersOld ? lookUpValue(call, 1) : undefined;
   const wrote = updateKey(call, 1, (current, next) => {
-    if (condition !== undefined && current.live !== (condition === 'present')) return KEEP;
-    if (comparison !== undefined && !satisfies(current, comparison, args, operandArg)) return KEEP;
+    if (condition !== undefined && current.live !== (condition === 'present')) return KEEP_VALUE;
+    if (comparison !== undefined && !passesComparison(current, comparison, args, operandArg)) return KEEP_VALUE;
     const kept = current.live ? keyExpiryOf(current) : 0;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
-    return WRITE;
+    return WRITE_VALUE;
   });
   if (wrote) notifySet(call, 1, expiresAtMs);
   if (old !== undefined) reply.bulk(old, 0, old.length);
@@ -82,9 +82,9 @@ const setnx: Row = {
   run(call): void {
     const { args, reply } = call;
     const wrote = updateKey(call, 1, (current, next) => {
-      if (current.live) return KEEP;
+      if (current.live) return KEEP_VALUE;
       next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
-      return WRITE;
+      return WRITE_VALUE;
     });
     if (wrote) notifySet(call, 1);
     reply.integer(wrote ? 1 : 0);
@@ -115,9 +115,9 @@ const psetex: Row = {
 function setExpiring(call: Call, unit: ExpiryOption, name: string): void {
   const amount = call.int64(2);
   if (amount === undefined) return call.reply.error(NOT_AN_INTEGER);
-  const expiresAtMs = expiryTime(unit, amount, call.node.wallMs());
-  if (expiresAtMs === undefined) return call.reply.error(badExpiry(name));
-  writeArg(call, 1, 3, expiresAtMs);
+  const expiresAtMs = positiveExpiryTimeMs(unit, amount, call.node.wallMs());
+  if (expiresAtMs === undefined) return call.reply.error(invalidExpiryError(name));
+  writeKeyFromArg(call, 1, 3, expiresAtMs);
   notifySet(call, 1, expiresAtMs);
   call.reply.ok();
 }
@@ -133,7 +133,7 @@ const getset: Row = {
   run(call): void {
     const { reply } = call;
     const old = lookUpValue(call, 1);
-    writeArg(call, 1, 2);
+    writeKeyFromArg(call, 1, 2);
     notifySet(call, 1);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);

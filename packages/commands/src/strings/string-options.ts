@@ -1,7 +1,7 @@
 /** The options that SET, MSETEX and GETEX share, with Redis's rules for combining and repeating them. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { badExpiry, expiryOption, type ExpiryOption, expiryTime } from '../values/expiry.ts';
+import { invalidExpiryError, expiryOption, type ExpiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
 import { type Comparison, comparisonAt } from './comparison.ts';
 
 export class StringOptions {
@@ -9,7 +9,7 @@ export class StringOptions {
   comparison: Comparison | undefined;
   /** Index of the argument with the value or digest that `comparison` compares with. */
   operandArg = 0;
-  answersOld = false;
+  returnsOld = false;
   keepsExpiry = false;
   persists = false;
   unit: ExpiryOption | undefined;
@@ -20,7 +20,7 @@ export class StringOptions {
   parse(call: Call, from: number, command: 'set' | 'msetex' | 'getex'): boolean {
     this.condition = undefined;
     this.comparison = undefined;
-    this.answersOld = false;
+    this.returnsOld = false;
     this.keepsExpiry = false;
     this.persists = false;
     this.unit = undefined;
@@ -38,7 +38,7 @@ export class StringOptions {
         at += 1;
       }
     }
-    return command !== 'msetex' || !this.answersOld;
+    return command !== 'msetex' || !this.returnsOld;
   }
 
   /** Redis rejects a comparison after NX or XX, but accepts the opposite order. Both conditions must then hold. */
@@ -54,7 +54,7 @@ export class StringOptions {
   #takeForSet(call: Call, at: number): boolean {
     if (call.isWord(at, 'nx') && this.condition !== 'present') this.condition = 'absent';
     else if (call.isWord(at, 'xx') && this.condition !== 'absent') this.condition = 'present';
-    else if (call.isWord(at, 'get')) this.answersOld = true;
+    else if (call.isWord(at, 'get')) this.returnsOld = true;
     else if (call.isWord(at, 'keepttl') && this.unit === undefined) this.keepsExpiry = true;
     else return false;
     return true;
@@ -71,6 +71,6 @@ export class StringOptions {
     if (this.unit === undefined) return 0;
     const amount = call.int64(this.amountArg);
     if (amount === undefined) return NOT_AN_INTEGER;
-    return expiryTime(this.unit, amount, call.node.wallMs()) ?? badExpiry(command);
+    return positiveExpiryTimeMs(this.unit, amount, call.node.wallMs()) ?? invalidExpiryError(command);
   }
 }

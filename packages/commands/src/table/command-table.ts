@@ -33,14 +33,14 @@ export class CommandTable {
   }
 
   /** Looks up a command by its full name, which is `container|name` for a subcommand. */
-  full(name: string): Command | undefined {
+  findByFullName(name: string): Command | undefined {
     const [container, subcommand] = name.toLowerCase().split('|', 2);
-    const row = this.named(container ?? '');
+    const row = this.findByName(container ?? '');
     if (subcommand === undefined) return row;
     return row?.subcommands?.find((found) => found.name === `${row.name}|${subcommand}`);
   }
 
-  named(name: string): Command | undefined {
+  findByName(name: string): Command | undefined {
     return this.rows.find((row) => row.name === name.toLowerCase());
   }
 }

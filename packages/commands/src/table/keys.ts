@@ -10,17 +10,17 @@ import type { Command, KeySpec } from '../command.ts';
 export const FIRST_SCRIPT_KEY = 3;
 
 /** Copying this many keys takes a few milliseconds. It exceeds the number of values that Lua's `unpack` returns. */
-export const MAX_LEADING_KEYS = 8192;
+export const MAX_INSPECTED_KEYS = 8192;
 
 /** Returns the indexes of the key arguments. */
 export function keyArguments({ keySpecs }: Command, args: CommandArgs): number[] {
   const found: number[] = [];
-  for (const spec of keySpecs) specArguments(spec, args, found);
+  for (const spec of keySpecs) keyIndexesOfSpec(spec, args, found);
   return found;
 }
 
 /** Returns the indexes of one specification's keys. An invalid `numkeys` yields none: the command itself reports it. */
-export function specArguments(
+export function keyIndexesOfSpec(
   { first, last, step, countAt, find }: KeySpec,
   args: CommandArgs,
   into: number[] = [],
@@ -60,20 +60,20 @@ export function commandKeys(command: Command, call: Call): EngineKey[] {
 }
 
 /** Copies of a call's first keys, for checks and loads that need not be complete. */
-export function leadingKeys(command: Command, call: Call, limit: number = MAX_LEADING_KEYS): EngineKey[] {
+export function firstKeysOf(command: Command, call: Call, limit: number = MAX_INSPECTED_KEYS): EngineKey[] {
   const { args, db } = call;
-  if (command.runsQueue === true) return leadingQueuedKeys(call, limit);
+  if (command.runsQueue === true) return firstQueuedKeys(call, limit);
   if (command.places !== undefined) return command.places(call).slice(0, limit);
   return keyArguments(command, args)
     .slice(0, limit)
     .map((arg) => keyAt(args, db, arg));
 }
 
-function leadingQueuedKeys(outer: Call, limit: number): EngineKey[] {
+function firstQueuedKeys(outer: Call, limit: number): EngineKey[] {
   const keys = (outer.session.transaction?.watched ?? []).slice(0, limit).map(({ key }) => key);
   for (const { call, command } of queuedCalls(outer, limit)) {
     if (keys.length >= limit) break;
-    for (const key of leadingKeys(command, call, limit - keys.length)) keys.push(key);
+    for (const key of firstKeysOf(command, call, limit - keys.length)) keys.push(key);
   }
   return keys;
 }
@@ -81,7 +81,7 @@ function leadingQueuedKeys(outer: Call, limit: number): EngineKey[] {
 /** A copy of the key in an argument. */
 export function keyAt(args: CommandArgs, db: number, arg: number): EngineKey {
   const bytes = args.bytes.slice(args.starts[arg], args.ends[arg]);
-  return new EngineKey().aim(db, bytes, 0, bytes.length);
+  return new EngineKey().pointAt(db, bytes, 0, bytes.length);
 }
 
 export function keyHashes(command: Command, args: CommandArgs, db: number): KeyHashes {

@@ -1,21 +1,21 @@
 /**
- * Defines `Row`, the short form in which source files declare commands. The function `family` expands such declarations
- * into complete commands by adding defaults and derived fields.
+ * Defines `Row`, the short form in which source files declare commands. The function `commandFamily` expands such
+ * declarations into complete commands by adding defaults and derived fields.
  */
 import { assert } from '@torc/base/assert';
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { CommandServer } from '../call.ts';
 import type {
   AccessTraits,
   AclCategory,
   Command,
-  CommandCode,
+  CommandHandlers,
   CommandGroup,
   CommandInfo,
   KeySpec,
   PubSubTraits,
   RoutingTraits,
-  Trait,
+  CallPredicate,
   TransactionTraits,
 } from '../command.ts';
 import { wrongArity } from '../errors.ts';
@@ -26,9 +26,9 @@ type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | '
 /** Specify `arity` only if Redis reports a different arity than the syntax implies. */
 interface Declaration<Server extends CommandServer>
   extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
-    Partial<CommandCode<Server>>,
+    Partial<CommandHandlers<Server>>,
     Omit<RoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
-    Partial<Record<CallTraits, boolean | Trait>>,
+    Partial<Record<CallTraits, boolean | CallPredicate>>,
     TransactionTraits,
     PubSubTraits,
     AccessTraits {
@@ -42,12 +42,12 @@ interface Declaration<Server extends CommandServer>
 }
 
 export type Subcommand<Server extends CommandServer = CommandServer> = Declaration<Server> &
-  Pick<CommandCode<Server>, 'run'>;
+  Pick<CommandHandlers<Server>, 'run'>;
 
 export type Row<Server extends CommandServer = CommandServer> = Subcommand<Server> & Pick<Command, 'name' | 'since'>;
 
 /** A command with subcommands, which inherit its version, group and categories. Its HELP is generated. */
-export interface Container<Server extends CommandServer = CommandServer> extends Declaration<Server> {
+export interface ContainerRow<Server extends CommandServer = CommandServer> extends Declaration<Server> {
   readonly name: string;
   readonly since: string;
   readonly subcommands: Readonly<Record<string, Subcommand<Server>>>;
@@ -89,16 +89,16 @@ const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'list', 'set'
  * Builds commands from their declarations, with `group` as the default group. A command that needs a particular
  * `Server` type must be added only to that server's table.
  */
-export function family<Server extends CommandServer>(
+export function commandFamily<Server extends CommandServer>(
   group: CommandGroup,
-  rows: readonly (Row<Server> | Container<Server>)[],
+  rows: readonly (Row<Server> | ContainerRow<Server>)[],
 ): Command[] {
-  return (rows as readonly unknown[] as readonly (Row | Container)[]).map((row) =>
+  return (rows as readonly unknown[] as readonly (Row | ContainerRow)[]).map((row) =>
     'subcommands' in row ? container(row, row.group ?? group) : command(row, row.group ?? group),
   );
 }
 
-function container(row: Container, group: CommandGroup): Command {
+function container(row: ContainerRow, group: CommandGroup): Command {
   const { name, since, categories = GROUP_CATEGORIES[group], shared } = row;
   const help: Row = {
     name: 'help',
@@ -119,7 +119,7 @@ function container(row: Container, group: CommandGroup): Command {
 function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
   const isCollectionGroup = COLLECTION_GROUPS.includes(group);
   const { name, writes = false, acrossSlots, opensCollections = isCollectionGroup } = row;
-  const needsFeature = row.needsFeature ?? (isCollectionGroup ? COLLECTIONS : undefined);
+  const needsFeature = row.needsFeature ?? (isCollectionGroup ? FEATURE_COLLECTIONS : undefined);
   const { keySpecs, keys, flags, hasOneKey } = keysOf(row);
   const isBlind = traitOf(row.isBlind ?? false);
   const byDefault = writes ? isBlind : true;
@@ -197,11 +197,11 @@ function keysOf(row: Row): Pick<Command, 'keySpecs' | 'keys' | 'flags'> & { read
   return { keySpecs, keys, flags, hasOneKey };
 }
 
-function traitOf(trait: boolean | Trait): Trait {
+function traitOf(trait: boolean | CallPredicate): CallPredicate {
   return typeof trait === 'function' ? trait : () => trait;
 }
 
-function replyIfChangedOf({ replyIfChanged }: Row, isBlind: Trait): Command['replyIfChanged'] {
+function replyIfChangedOf({ replyIfChanged }: Row, isBlind: CallPredicate): Command['replyIfChanged'] {
   if (typeof replyIfChanged === 'function') return replyIfChanged;
   return (args) => replyIfChanged ?? (isBlind(args) ? OK_REPLY : undefined);
 }

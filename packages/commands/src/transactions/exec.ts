@@ -9,17 +9,17 @@ import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { EXEC_ABORT, refusalReply } from '../errors.ts';
-import { waitForWrite } from '../key-access.ts';
-import { Restart, RUNS_LONG } from '../restart.ts';
+import { holdReplyForWrite } from '../key-access.ts';
+import { RestartSignal, RESTART_IN_SLICES } from '../restart.ts';
 import { runCommand, runQueued } from '../run-command.ts';
 import { isRepeatable } from '../scripting/script-commands.ts';
-import { MAX_INLINE_ARGUMENTS, spend } from '../slicing/sliced.ts';
+import { MAX_INLINE_ARGUMENTS, spendWorkBudget } from '../slicing/sliced.ts';
 import { commandKeys, queuedCalls } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
 import { forwardExec } from './forward-exec.ts';
-import { transactionWork } from './long-exec.ts';
-import { beginQueued, MAX_REPLY_BYTES } from './queued-command.ts';
+import { longTransactionWork } from './long-exec.ts';
+import { beginQueuedCommand, MAX_REPLY_BYTES } from './queued-command.ts';
 import { hasChanged } from './watch.ts';
 
 const multi: Row = {
@@ -62,14 +62,14 @@ const exec: Row = {
   isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.hasFailed,
   forward: forwardExec,
   places: transactionKeys,
-  longWork: transactionWork,
+  longWork: longTransactionWork,
   failed: ({ session }) => (session.transaction = undefined),
   run(call): void {
     const { keyspace, node, reply, session, view } = call;
     const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
     if (!transaction.hasFailed && transaction.size > MAX_INLINE_ARGUMENTS && mayRunLong(call, transaction)) {
-      throw RUNS_LONG;
+      throw RESTART_IN_SLICES;
     }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
@@ -106,10 +106,10 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
   call.node.workBudget.begin();
   try {
     if (queue.some(({ command }) => command.flags.includes('denyoom'))) call.node.engine.admit(false);
-    if (call.keyspace.atomically(() => runQueue(call, transaction))) waitForWrite(call);
+    if (call.keyspace.atomically(() => runQueue(call, transaction))) holdReplyForWrite(call);
   } catch (error) {
     call.session.db = call.db;
-    if (error instanceof Restart) call.session.transaction = transaction;
+    if (error instanceof RestartSignal) call.session.transaction = transaction;
     if (!(error instanceof Refusal)) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);
@@ -132,9 +132,9 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   }
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
-    if (!beginQueued(call, queued, step, full)) continue;
+    if (!beginQueuedCommand(call, queued, step, full)) continue;
     if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
-    if (call.mayRunLong) spend(call, 1);
+    if (call.mayRunLong) spendWorkBudget(call, 1);
     if (step < transaction.countedCommands) runCommand(call, command);
     else {
       runQueued(call, command);

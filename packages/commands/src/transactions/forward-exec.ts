@@ -11,24 +11,30 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
-import { WHOLE_DATABASE } from '@torc/base/ports/transport';
+import { FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
 import type { RequestOutcome } from '@torc/node/request';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { Forwarder } from '../command.ts';
+import type { ForwardingContext } from '../command.ts';
 import { EXEC_ABORT } from '../errors.ts';
 import { runQueued } from '../run-command.ts';
-import type { SentMessage } from '../pubsub/outbox.ts';
-import { answerError, holding, publishing, type Render, thrown } from '../render.ts';
+import type { PublishedMessage } from '../pubsub/outbox.ts';
+import { renderError, withHeldBytes, withMessages, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { type PlacedArgs, transactionBody } from '../routing/body.ts';
-import { callerOf } from '../routing/forward.ts';
-import { SharedArc, CROSS_SLOT, hasOneLeader, isForwarded, orUnshard } from '../routing/shared-arc.ts';
+import { type TransactionCommand, encodeTransaction } from '../routing/wire-format.ts';
+import { snapshotCaller } from '../routing/forward.ts';
+import {
+  SharedHashRange,
+  CROSS_SLOT,
+  hasOneLeader,
+  isForwarded,
+  withUnshardAdvice,
+} from '../routing/shared-hash-range.ts';
 import { errorReply, outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
-import { elementsOf, isArray, isError, lineOf } from '../routing/reply-parts.ts';
+import { elementsOf, isArray, isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendAll } from '../routing/send.ts';
-import { joinReplies, type Part, partsOf } from '../routing/split.ts';
-import { transactionContext } from '../scripting/forward-script.ts';
+import { joinReplies, type CommandPart, splitByPartition } from '../routing/split.ts';
+import { scriptContextOfQueue } from '../scripting/forward-script.ts';
 import { type QueuedCall, queuedCalls } from '../table/keys.ts';
 import { OK_REPLY } from '../table/row.ts';
 import type { WatchedKey } from '../transaction.ts';
@@ -43,37 +49,37 @@ interface Step extends QueuedCall {
    * The command split by partition, because its keys may have different leaders. `indexes[i]` is the position of
    * `parts[i]` among the commands sent to the same leader.
    */
-  parts: readonly Part[];
+  parts: readonly CommandPart[];
   readonly indexes: number[];
 }
 
 /** What one leader returned for its commands of the transaction. Both lists are indexed by command. */
-interface Returned {
+interface LeaderResult {
   readonly replies: readonly Uint8Array[];
-  readonly messages: ReadonlyMap<number, readonly SentMessage[]>;
+  readonly messages: ReadonlyMap<number, readonly PublishedMessage[]>;
   /** Whether the leader is known to have run and committed the commands. */
   readonly isCommitted: boolean;
 }
 
 /** Maps a hash range to the result of its leader. */
-type Replies = ReadonlyMap<number, Returned>;
+type Replies = ReadonlyMap<number, LeaderResult>;
 
-export function forwardExec(call: Call, ringHost: RingAccess, { sink }: Forwarder): void {
-  const caller = callerOf(call);
+export function forwardExec(call: Call, ringHost: RingAccess, { sink }: ForwardingContext): void {
+  const caller = snapshotCaller(call);
   new ForwardedExec(call, ringHost, (render) => sink.settle(render, 0, caller)).start();
 }
 
 class ForwardedExec {
   readonly #call: Call;
   readonly #ringHost: RingAccess;
-  readonly #settle: (render: Render) => void;
+  readonly #settle: (render: ReplyRenderer) => void;
   readonly #watched: readonly WatchedKey[];
   readonly #queue: readonly (Step | QueuedCall)[];
   readonly #steps: readonly Step[];
   /** A ring position in the transaction's slot. */
   #position = 0;
 
-  constructor(call: Call, ringHost: RingAccess, settle: (render: Render) => void) {
+  constructor(call: Call, ringHost: RingAccess, settle: (render: ReplyRenderer) => void) {
     this.#call = call;
     this.#ringHost = ringHost;
     this.#settle = settle;
@@ -85,88 +91,90 @@ class ForwardedExec {
   }
 
   start(): void {
-    if (this.#queue.some(lacksLeader)) return this.#settle(answerError(NO_SINGLE_LEADER));
+    if (this.#queue.some(lacksLeader)) return this.#settle(renderError(NO_SINGLE_LEADER));
     const steps = this.#steps;
-    const place = new SharedArc(this.#ringHost.leaders);
-    for (const { key } of this.#watched) place.take(key.bucket, key.position);
-    for (const { call, command } of steps) place.takeKeys(call, command);
+    const place = new SharedHashRange(this.#ringHost.leaders);
+    for (const { key } of this.#watched) place.addPosition(key.bucket, key.position);
+    for (const { call, command } of steps) place.addKeys(call, command);
     // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
-    for (const { call, command } of steps) if (command.script !== undefined) place.take(call.db, place.position);
+    for (const { call, command } of steps) if (command.script !== undefined) place.addPosition(call.db, place.position);
     this.#position = place.position;
-    const { arc, problem } = place;
+    const { rangeId, problem } = place;
     if (problem !== undefined) return this.#sendSeparately(problem);
-    if (arc === undefined) return this.#answerLater(new Map());
-    for (const step of steps) step.parts = [{ arc, picks: undefined }];
-    this.#send(new Map([[arc, groupsOf(steps).get(arc) ?? []]]), ([outcome]) => {
+    if (rangeId === undefined) return this.#answerLater(new Map());
+    for (const step of steps) step.parts = [{ rangeId, picks: undefined }];
+    this.#send(new Map([[rangeId, groupsOf(steps).get(rangeId) ?? []]]), ([outcome]) => {
       const reply = wholeReply(steps, outcome as RequestOutcome);
       if (isArray(reply) && steps.length < this.#queue.length) {
-        return this.#answerLater(new Map([[arc, returned(reply, outcome as RequestOutcome, steps.length)]]));
+        return this.#answerLater(new Map([[rangeId, leaderResultOf(reply, outcome as RequestOutcome, steps.length)]]));
       }
-      const render = holding(reply.length, (into) => into.raw(reply));
+      const render = withHeldBytes(reply.length, (into) => into.raw(reply));
       render.hasFailed = isError(reply);
-      this.#settle(publishing(render, this.#call.session.outbox, outcomeMessages(outcome as RequestOutcome)));
+      this.#settle(withMessages(render, this.#call.session.outbox, outcomeMessages(outcome as RequestOutcome)));
     });
   }
 
   #sendSeparately(problem: string): void {
     const { leaders, multiOverSlots } = this.#ringHost;
     const { db } = this.#steps[0]?.call ?? this.#call;
-    const refused = answerError(
-      problem === CROSS_SLOT ? `${orUnshard(problem, db)}; the transaction was not run` : problem,
+    const refused = renderError(
+      problem === CROSS_SLOT ? `${withUnshardAdvice(problem, db)}; the transaction was not run` : problem,
     );
     const isAllowed = multiOverSlots !== 'refuse' && this.#watched.length === 0;
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));
     if (!isAllowed || !isSeparable) return this.#settle(refused);
     for (const step of this.#steps) {
-      const parts = partsOf(step.call, step.command, leaders);
+      const parts = splitByPartition(step.call, step.command, leaders);
       if (typeof parts === 'string') return this.#settle(refused);
       step.parts = parts;
     }
     const groups = groupsOf(this.#steps);
     this.#send(groups, (outcomes) => {
-      const replies = [...groups].map(([arc, { length }], i) => {
+      const replies = [...groups].map(([rangeId, { length }], i) => {
         const outcome = outcomes[i] as RequestOutcome;
-        return [arc, returned(outcomeReply(outcome), outcome, length)] as const;
+        return [rangeId, leaderResultOf(outcomeReply(outcome), outcome, length)] as const;
       });
       this.#answerLater(new Map(replies));
     });
   }
 
-  #send(groups: ReadonlyMap<number, PlacedArgs[]>, ended: (outcomes: readonly RequestOutcome[]) => void): void {
+  #send(groups: ReadonlyMap<number, TransactionCommand[]>, ended: (outcomes: readonly RequestOutcome[]) => void): void {
     const { protocol } = this.#call.reply;
-    const context = transactionContext(this.#steps, this.#position);
-    const requests = [...groups].map(([arc, group]) => ({
-      arc,
-      body: transactionBody(this.#watched, group, protocol, context),
+    const context = scriptContextOfQueue(this.#steps, this.#position);
+    const requests = [...groups].map(([rangeId, group]) => ({
+      rangeId,
+      body: encodeTransaction(this.#watched, group, protocol, context),
     }));
     const writes = this.#steps.some(({ command }) => command.writes);
     sendAll(this.#call, this.#ringHost, requests, { writes }, ended);
   }
 
   #answerLater(replies: Replies): void {
-    const settled = this.#answer(replies).then(this.#settle, (error: unknown) => this.#settle(thrown(error)));
-    void runAside(this.#call.server.clock, settled);
+    const settled = this.#answer(replies).then(this.#settle, (error: unknown) => this.#settle(renderException(error)));
+    void runInBackground(this.#call.server.clock, settled);
   }
 
-  async #answer(replies: Replies): Promise<Render> {
-    const renders: Render[] = [];
+  async #answer(replies: Replies): Promise<ReplyRenderer> {
+    const renders: ReplyRenderer[] = [];
     const isCommitted = [...replies.values()].every((one) => one.isCommitted);
     for (const one of this.#queue) {
       if (!('parts' in one)) {
         const isSkipped = one.command.publishes === true && !isCommitted;
-        renders.push(isSkipped ? answerError(NOT_PUBLISHED) : await this.#runHere(one));
+        renders.push(isSkipped ? renderError(NOT_PUBLISHED) : await this.#runHere(one));
         continue;
       }
       const { call, command, parts, indexes } = one;
-      const own = parts.map(({ arc }, i) => replies.get(arc)?.replies[indexes[i] as number] as Uint8Array);
+      const own = parts.map(({ rangeId }, i) => replies.get(rangeId)?.replies[indexes[i] as number] as Uint8Array);
       const reply = joinReplies(command, call.args, parts, own);
-      const messages = parts.flatMap(({ arc }, i) => replies.get(arc)?.messages.get(indexes[i] as number) ?? []);
-      const render: Render = (into) => into.raw(reply);
+      const messages = parts.flatMap(
+        ({ rangeId }, i) => replies.get(rangeId)?.messages.get(indexes[i] as number) ?? [],
+      );
+      const render: ReplyRenderer = (into) => into.raw(reply);
       render.heldBytes = reply.length;
-      renders.push(publishing(render, call.session.outbox, messages));
+      renders.push(withMessages(render, call.session.outbox, messages));
     }
     const bytes = renders.reduce((sum, { heldBytes = 0 }) => sum + heldBytes, 0);
-    return holding(bytes, (into) => {
+    return withHeldBytes(bytes, (into) => {
       into.array(renders.length);
       for (const render of renders) render(into);
     });
@@ -176,7 +184,7 @@ class ForwardedExec {
    * Runs a queued command that has no keys on this node. A command that involves the whole ring starts immediately. Any
    * other command runs later, when its reply is due to be written.
    */
-  #runHere({ call, command }: QueuedCall): Render | Promise<Render> {
+  #runHere({ call, command }: QueuedCall): ReplyRenderer | Promise<ReplyRenderer> {
     if (command.onRing !== undefined) return command.onRing(call, this.#ringHost.ring, this.#ringHost);
     return () => {
       call.begin();
@@ -203,13 +211,14 @@ function lacksLeader({ call, command }: QueuedCall): boolean {
 }
 
 /** Groups the commands by hash range, keeping the order of the queue. */
-function groupsOf(steps: readonly Step[]): Map<number, PlacedArgs[]> {
-  const groups = new Map<number, PlacedArgs[]>();
+function groupsOf(steps: readonly Step[]): Map<number, TransactionCommand[]> {
+  const groups = new Map<number, TransactionCommand[]>();
   for (const { call, command, parts, indexes } of steps) {
-    const feature = command.coversDatabase === true ? WHOLE_DATABASE : command.needsFeature?.(call.args);
-    for (const { arc, picks } of parts) {
-      const group = groups.get(arc) ?? [];
-      groups.set(arc, group);
+    const feature =
+      command.coversDatabase === true ? FEATURE_DATABASE_WIDE_COMMANDS : command.needsFeature?.(call.args);
+    for (const { rangeId, picks } of parts) {
+      const group = groups.get(rangeId) ?? [];
+      groups.set(rangeId, group);
       indexes.push(group.length);
       group.push({ args: call.args, db: call.db, picks, feature });
     }
@@ -227,9 +236,9 @@ function wholeReply(steps: readonly Step[], outcome: RequestOutcome): Uint8Array
 }
 
 /** Splits one leader's reply into a reply per command. If the whole group failed, each command gets that error. */
-function returned(reply: Uint8Array, outcome: RequestOutcome, count: number): Returned {
+function leaderResultOf(reply: Uint8Array, outcome: RequestOutcome, count: number): LeaderResult {
   const messages = groupBy(outcomeMessages(outcome), ({ step }) => step);
   if (isArray(reply)) return { replies: elementsOf(reply), messages, isCommitted: true };
-  const error = errorReply(lineOf(reply).replace(EXEC_ABORT, ''));
+  const error = errorReply(firstLineOf(reply).replace(EXEC_ABORT, ''));
   return { replies: Array.from({ length: count }, () => error), messages, isCommitted: outcome.outcome === 'done' };
 }

@@ -1,16 +1,16 @@
 /** Runs the queue of a transaction as a long run (`slicing/long-run.ts`). */
 import type { Call } from '../call.ts';
-import type { Command, LongRunContext, LongWork } from '../command.ts';
-import { failureText, isNodeRefusal } from '../errors.ts';
-import { fail } from '../run-command.ts';
+import type { Command, LongRunContext, LongRunWork } from '../command.ts';
+import { failureText, isNodeWideRefusal } from '../errors.ts';
+import { replyWithFailure } from '../run-command.ts';
 import { holdScopeOf } from '../scripting/script-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';
-import { beginQueued, MAX_REPLY_BYTES } from './queued-command.ts';
+import { beginQueuedCommand, MAX_REPLY_BYTES } from './queued-command.ts';
 import { hasChanged } from './watch.ts';
 
-export function transactionWork(outer: Call): LongWork {
+export function longTransactionWork(outer: Call): LongRunWork {
   const transaction = outer.session.transaction ?? new Transaction<Command>();
   const hasScripts = transaction.queue.some(({ command }) => command.script !== undefined);
   const coversDatabase = transaction.queue.some(({ command }) => command.coversDatabase === true);
@@ -43,7 +43,7 @@ async function runQueue(run: LongRunContext, transaction: Transaction<Command>):
   call.reply.array(queue.length);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
-    if (!beginQueued(call, queued, step, MAX_REPLY_BYTES)) continue;
+    if (!beginQueuedCommand(call, queued, step, MAX_REPLY_BYTES)) continue;
     await (command.script === undefined ? run.nested(call, command) : runScript(run, command));
     if (step < transaction.countedCommands) continue;
     stats.mark();
@@ -56,7 +56,7 @@ async function runScript(run: LongRunContext, command: Command): Promise<void> {
   try {
     await runInWorker(run, command);
   } catch (error) {
-    if (failureText(error) === undefined || isNodeRefusal(error)) throw error;
-    fail(run.call, command, error);
+    if (failureText(error) === undefined || isNodeWideRefusal(error)) throw error;
+    replyWithFailure(run.call, command, error);
   }
 }

@@ -1,7 +1,7 @@
 /** Prepares the commands of a transaction, one after the other. */
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import type { Queued } from '../transaction.ts';
+import type { QueuedCommand } from '../transaction.ts';
 
 /** Once the replies exceed this size, the remaining commands are skipped. It leaves room for one maximum-size value. */
 export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
@@ -11,7 +11,12 @@ export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
  * returns false. The check must come before the command runs, because a command that has written data must not be
  * reported as failed.
  */
-export function beginQueued(call: Call, { args, db }: Queued<Command>, step: number, full: number): boolean {
+export function beginQueuedCommand(
+  call: Call,
+  { args, db }: QueuedCommand<Command>,
+  step: number,
+  full: number,
+): boolean {
   const { reply, session } = call;
   if (reply.end > full) {
     reply.error(`ERR this command was not run: earlier replies in the transaction exceed ${MAX_REPLY_BYTES} bytes`);

@@ -6,9 +6,9 @@
 import type { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import { waitForRead } from '../key-access.ts';
-import type { Render } from '../render.ts';
-import { elementsOf, isError, lineOf } from '../routing/reply-parts.ts';
+import { holdReplyForRead } from '../key-access.ts';
+import type { ReplyRenderer } from '../render.ts';
+import { elementsOf, isError, firstLineOf } from '../routing/reply-parsing.ts';
 import type { Session } from '../session.ts';
 import { keyAt } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
@@ -42,7 +42,7 @@ const watch: Row = {
 /** Whether a key was written, was deleted or has expired since WATCH. */
 export function hasChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
   const now = versionOf(call, key);
-  waitForRead(call);
+  holdReplyForRead(call);
   return now.stamp !== stamp || now.wasLive !== wasLive;
 }
 
@@ -52,14 +52,14 @@ function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
   return { key, stamp: keyspace.stampOf(bucket, bytes, start, end), wasLive };
 }
 
-function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Uint8Array): Render {
+function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Uint8Array): ReplyRenderer {
   if (isError(versions)) return (reply) => reply.raw(versions);
-  const stamps = elementsOf(versions).map((element) => Number(lineOf(element)));
+  const stamps = elementsOf(versions).map((element) => Number(firstLineOf(element)));
   const keys = stamps.map((stamp, i) => ({ key: keyAt(args, db, i + 1), stamp: Math.abs(stamp), wasLive: stamp > 0 }));
   return remember(session, keys);
 }
 
-function remember(session: Session, keys: readonly WatchedKey[]): Render {
+function remember(session: Session, keys: readonly WatchedKey[]): ReplyRenderer {
   const transaction = session.transaction ?? new Transaction();
   if (!keys.every((key) => transaction.watch(key))) return (reply) => reply.error(TOO_MANY);
   session.transaction = transaction;

@@ -15,7 +15,7 @@ export function expiryOption(call: Call, arg: number): ExpiryOption | undefined 
  * Converts an expiry argument, which may be negative, to a Unix time in ms. Returns `undefined` if it overflows 64
  * bits, as in Redis, or exceeds 2^53 ms. All times before 1970 are returned as -1.
  */
-export function momentOf(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
+export function expiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
   const inSeconds = option === 'ex' || option === 'exat';
   const isRelative = option === 'ex' || option === 'px';
   if (typeof amount === 'number') {
@@ -29,11 +29,11 @@ export function momentOf(option: ExpiryOption, amount: Int64, wallMs: number): n
   return moment < 0n ? -1 : Number(moment);
 }
 
-/** Like `momentOf`, but returns `undefined` unless the amount is positive. */
-export function expiryTime(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
-  return amount <= 0 ? undefined : momentOf(option, amount, wallMs);
+/** Like `expiryTimeMsOf`, but returns `undefined` unless the amount is positive. */
+export function positiveExpiryTimeMs(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
+  return amount <= 0 ? undefined : expiryTimeMsOf(option, amount, wallMs);
 }
 
-export function badExpiry(command: string): string {
+export function invalidExpiryError(command: string): string {
   return `ERR invalid expire time in '${command}' command`;
 }

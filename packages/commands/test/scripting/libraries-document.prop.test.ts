@@ -8,7 +8,7 @@ import {
   decodeLibraries,
   encodeLibraries,
   type LibrariesDocument,
-  merge,
+  mergeLibraries,
 } from '../../src/scripting/libraries-document.ts';
 
 function change(random: SimRandom): LibrariesDocument {
@@ -21,9 +21,9 @@ test('merging library documents is independent of order and repetition, and surv
   for (let seed = 0; seed < 200; seed += 1) {
     const random = new SimRandom(seed);
     const changes = Array.from({ length: 6 }, () => change(random));
-    const direct = changes.reduce(merge, []);
+    const direct = changes.reduce(mergeLibraries, []);
     const relayed = [...changes, ...changes].reduceRight(
-      (own, other) => decodeLibraries(encodeLibraries(merge(other, own))),
+      (own, other) => decodeLibraries(encodeLibraries(mergeLibraries(other, own))),
       [],
     );
     assert.deepEqual(encodeLibraries(relayed), encodeLibraries(direct), `seed ${seed}`);

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPCODE } from '@torc/rdb/format';
-import { sealPayload } from '@torc/rdb/payload';
+import { appendDumpTrailer } from '@torc/rdb/payload';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { decodePayload, encodePayload } from '../../src/scripting/libraries-payload.ts';
 
 function sealed(...bytes: number[]): Uint8Array {
   const out = new RdbOutput(64);
   out.raw(Uint8Array.from(bytes));
-  return sealPayload(out);
+  return appendDumpTrailer(out);
 }
 
 test('encoding and decoding a payload preserves every byte of its sources', () => {

@@ -1,8 +1,8 @@
 /** The lists below the charts: hot keys, slow commands, background work, scaling decisions and sharding risks. */
 import { durationText } from '@torc/base/quantity-text';
 import type { Autoscaler, HotKey, KeyName, ShardingFinding, SlowCommand, Snapshot, Task } from '../model.ts';
-import { bar, card, el, emptyNote, userText, type View } from './elements.ts';
-import { clockText, latencyText, rateText } from './figures.ts';
+import { horizontalBar, card, el, emptyNote, userText, type View } from './elements.ts';
+import { timeOfDayText, latencyText, rateText } from './formatting.ts';
 
 const EFFECTS: Readonly<Record<ShardingFinding['effect'], string>> = {
   fails: 'commands would fail',
@@ -41,7 +41,7 @@ export function activityCards(snapshot: Snapshot, locate: (name: KeyName) => voi
 }
 
 function hotKeyList(keys: readonly HotKey[], locate: (name: KeyName) => void): View {
-  const most = keys[0]?.perSecond ?? 1;
+  const maxPerSecond = keys[0]?.perSecond ?? 1;
   const rows = keys.map(({ db, key, perSecond }) =>
     el(
       'li',
@@ -49,7 +49,7 @@ function hotKeyList(keys: readonly HotKey[], locate: (name: KeyName) => void): V
       { key: `${db}:${key}` },
       el('button', { type: 'button', class: 'link grow', onClick: () => locate({ db, key }) }, userText(key)),
       db !== 0 && el('span', 'muted', `database ${db}`),
-      bar(perSecond / most),
+      horizontalBar(perSecond / maxPerSecond),
       el('span', 'figure', rateText(perSecond)),
     ),
   );
@@ -62,7 +62,7 @@ function slowList(commands: readonly SlowCommand[], isRing: boolean): View {
       'li',
       '',
       el('span', { class: 'grow clipped', title: command }, userText(command)),
-      el('span', 'muted', isRing && `${node} · `, clockText(timeMs)),
+      el('span', 'muted', isRing && `${node} · `, timeOfDayText(timeMs)),
       el('span', 'figure', latencyText(tookMs)),
     ),
   );
@@ -74,13 +74,13 @@ function taskList(tasks: readonly Task[], nowMs: number): View {
     const end =
       endMs === null
         ? 'No end time yet'
-        : `Ends in ${durationText(Math.ceil((endMs - nowMs) / 1000))}, at ${clockText(endMs)}`;
+        : `Ends in ${durationText(Math.ceil((endMs - nowMs) / 1000))}, at ${timeOfDayText(endMs)}`;
     return el(
       'li',
       'task',
       el('span', 'grow', title),
       el('span', 'figure', `${done.toLocaleString('en')} of ${total.toLocaleString('en')} ${unit}`),
-      bar(total === 0 ? 1 : done / total),
+      horizontalBar(total === 0 ? 1 : done / total),
       el('span', 'muted', waitsFor === null ? end : `Waiting for ${waitsFor}`),
     );
   });
@@ -89,7 +89,7 @@ function taskList(tasks: readonly Task[], nowMs: number): View {
 
 function decisionList({ isConfigured, decisions }: Autoscaler): View {
   const rows = decisions.map(({ timeMs, text }) =>
-    el('li', '', el('span', 'grow', text), el('span', 'muted', clockText(timeMs))),
+    el('li', '', el('span', 'grow', text), el('span', 'muted', timeOfDayText(timeMs))),
   );
   return list(
     rows,

@@ -1,7 +1,7 @@
 /** Decides between the sign-in form and the live page. */
 import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Access } from '../model.ts';
+import type { SignInPolicy } from '../model.ts';
 import type { View } from './elements.ts';
 import { LivePage } from './live-page.ts';
 import { NodeClient } from './node-client.ts';
@@ -10,10 +10,10 @@ import { SignIn } from './sign-in.ts';
 const ANONYMOUS = new NodeClient();
 
 export function App(): View {
-  const [signIn, setSignIn] = useState<Access['signIn']>();
+  const [signIn, setSignIn] = useState<SignInPolicy['signIn']>();
   /** Undefined while the sign-in form is shown. */
   const [client, setClient] = useState<NodeClient>();
-  const begin = (need: Access['signIn']): void => {
+  const begin = (need: SignInPolicy['signIn']): void => {
     setSignIn(need);
     setClient(need === 'required' ? undefined : ANONYMOUS);
   };

@@ -1,13 +1,13 @@
 /** The sentence at the top of the page. It is the node's own, unless the page has lost the node. */
 import { durationText } from '@torc/base/quantity-text';
 import { useEffect, useMemo } from 'preact/hooks';
-import type { Headline } from '../model.ts';
+import type { StatusHeadline } from '../model.ts';
 import { el, type View } from './elements.ts';
-import { clockText } from './figures.ts';
+import { timeOfDayText } from './formatting.ts';
 import type { FeedState } from './use-feed.ts';
 
 /** The SVG path of each status icon, so that the status is not conveyed by colour alone. */
-const SYMBOLS: Readonly<Record<Headline['tone'], string>> = {
+const SYMBOLS: Readonly<Record<StatusHeadline['tone'], string>> = {
   ok: 'M7 12.5l3.4 3.4L17 8.8',
   busy: 'M12 6.5V12l3.6 2.2',
   warning: 'M12 6.5v6.5M12 17.3v.2',
@@ -47,14 +47,14 @@ function withCommands(text: string): View[] {
   return parts.map((part, at) => (at % 2 === 0 ? part : el('code', '', part)));
 }
 
-function headlineOf({ update, outage }: FeedState): Headline {
+function headlineOf({ update, outage }: FeedState): StatusHeadline {
   const snapshot = update?.snapshot;
   if (outage?.refusal !== undefined) {
     return { tone: 'warning', sentence: 'The node refuses this page.', advice: outage.refusal.message, more: [] };
   }
   if (outage !== undefined) {
     const name = snapshot?.partitions ? `${snapshot.self}, which serves this page,` : 'The node';
-    const age = snapshot ? `The figures below are from ${clockText(snapshot.timeMs)}. ` : '';
+    const age = snapshot ? `The figures below are from ${timeOfDayText(snapshot.timeMs)}. ` : '';
     const others =
       (snapshot?.nodes.length ?? 0) > 1 ? ' The other nodes may be well: open the page of one of them.' : '';
     return {

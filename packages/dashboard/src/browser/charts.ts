@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
 import type { Sample } from '../model.ts';
 import { card, el, type View } from './elements.ts';
-import { clockText, compactText, latencyText, rateText, UNKNOWN } from './figures.ts';
+import { timeOfDayText, compactText, latencyText, rateText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 
 const HEIGHT = 112;
 
@@ -40,7 +40,7 @@ const METRICS: readonly Metric[] = [
 ];
 
 export function charts(samples: readonly Sample[]): View {
-  const note = samples[0] === undefined ? '' : `Since ${clockText(samples[0].timeMs)}`;
+  const note = samples[0] === undefined ? '' : `Since ${timeOfDayText(samples[0].timeMs)}`;
   return card(
     'history',
     'Last hour',
@@ -75,8 +75,8 @@ function Chart({ metric, samples }: { readonly metric: Metric; readonly samples:
     el(
       'p',
       '',
-      el('strong', '', value === null ? UNKNOWN : metric.text(value)),
-      el('span', 'muted', pointed ? `at ${clockText(pointed.timeMs)}` : metric.scope),
+      el('strong', '', value === null ? UNKNOWN_VALUE_TEXT : metric.text(value)),
+      el('span', 'muted', pointed ? `at ${timeOfDayText(pointed.timeMs)}` : metric.scope),
     ),
     el('div', {
       ref: box,
@@ -109,7 +109,7 @@ function optionsOf(metric: Metric, target: HTMLElement, onPoint: (timeMs: number
     gap: 4,
   };
   const timeLabels: UPlot.Axis.Values = (_plot, times, _axis, _space, stepMs) =>
-    times.map((timeMs) => clockText(timeMs).slice(0, stepMs < 60_000 ? 8 : 5));
+    times.map((timeMs) => timeOfDayText(timeMs).slice(0, stepMs < 60_000 ? 8 : 5));
   return {
     width: target.clientWidth,
     height: HEIGHT,
@@ -120,7 +120,7 @@ function optionsOf(metric: Metric, target: HTMLElement, onPoint: (timeMs: number
     hooks: { setCursor: [({ cursor, data }) => onPoint(data[0][cursor.idx ?? -1])] },
     scales: {
       x: { range: (_, first, last) => [Math.min(first, last - MIN_SPAN_MS), last] },
-      y: { range: (_plot, _least, most) => [0, Math.max(1, 1.15 * most)] },
+      y: { range: (_plot, _min, max) => [0, Math.max(1, 1.15 * max)] },
     },
     axes: [
       { ...axis, size: 20, space: 64, grid: { show: false }, values: timeLabels },

@@ -54,12 +54,12 @@ export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]
 }
 
 /** Lets content scroll, also by keyboard. */
-export function scrolling(label: string, content: View): View {
+export function scrollableRegion(label: string, content: View): View {
   return el('div', { class: 'scrolling', role: 'group', 'aria-label': label, tabIndex: 0 }, content);
 }
 
 /** A horizontal bar that illustrates a figure which is also given as text. */
-export function bar(share: number): View {
+export function horizontalBar(share: number): View {
   return el('span', 'bar', el('span', { style: { width: `${100 * Math.min(1, share)}%` } }));
 }
 

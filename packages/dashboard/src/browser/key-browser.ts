@@ -2,21 +2,21 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { KEY_TYPES, type KeyFacts, type KeyName, type KeyPage, type KeyQuery } from '../model.ts';
+import { KEY_TYPES, type KeyMetadata, type KeyName, type KeyPage, type KeyQuery } from '../model.ts';
 import {
   card,
   type Column,
   el,
   emptyNote,
   errorNote,
-  scrolling,
+  scrollableRegion,
   select,
   table,
   textField,
   userText,
   type View,
 } from './elements.ts';
-import { expiryText, UNKNOWN } from './figures.ts';
+import { expiryText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
 import { usePaging, useQuery } from './use-query.ts';
 import { ValueView } from './value-view.ts';
@@ -82,7 +82,7 @@ function globOf(pattern: string): string {
 function keyList({ keys, cursor }: KeyPage, chosen: string | undefined, choose: (key: string) => void): View {
   if (keys.length === 0)
     return emptyNote(cursor === null ? 'No keys were found.' : 'No match so far. Next searches on.');
-  const columns: Column<KeyFacts>[] = [
+  const columns: Column<KeyMetadata>[] = [
     {
       title: 'Key',
       class: 'key-name',
@@ -93,9 +93,13 @@ function keyList({ keys, cursor }: KeyPage, chosen: string | undefined, choose: 
           userText(key),
         ),
     },
-    { title: 'Type', cell: ({ type }) => type ?? UNKNOWN },
+    { title: 'Type', cell: ({ type }) => type ?? UNKNOWN_VALUE_TEXT },
     { title: 'Expires', class: 'number', cell: ({ ttlMs }) => expiryText(ttlMs) },
-    { title: 'Size', class: 'number', cell: ({ sizeBytes }) => (sizeBytes === null ? UNKNOWN : sizeText(sizeBytes)) },
+    {
+      title: 'Size',
+      class: 'number',
+      cell: ({ sizeBytes }) => (sizeBytes === null ? UNKNOWN_VALUE_TEXT : sizeText(sizeBytes)),
+    },
   ];
-  return scrolling('List of keys', table(columns, keys));
+  return scrollableRegion('List of keys', table(columns, keys));
 }

@@ -1,8 +1,17 @@
 /** Calls the node that served the page. Paths are relative, so that a proxy may serve the page under a prefix. */
-import type { Access, KeyName, KeyPage, KeyQuery, KeyReplicas, Update, ValuePage, ValueQuery } from '../model.ts';
+import type {
+  SignInPolicy,
+  KeyName,
+  KeyPage,
+  KeyQuery,
+  KeyReplicas,
+  FeedUpdate,
+  ValuePage,
+  ValueQuery,
+} from '../model.ts';
 
 /** The node answered with an error. */
-export class Refusal extends Error {
+export class HttpError extends Error {
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -31,8 +40,8 @@ export class NodeClient {
   }
 
   /** Rejects if the credentials are wrong. */
-  async access(): Promise<Access> {
-    return (await (await this.#fetch('access', {})).json()) as Access;
+  async access(): Promise<SignInPolicy> {
+    return (await (await this.#fetch('access', {})).json()) as SignInPolicy;
   }
 
   async query<Name extends keyof Queries>(name: Name, request: Queries[Name][0]): Promise<Queries[Name][1]> {
@@ -41,14 +50,14 @@ export class NodeClient {
   }
 
   /** Reads the feed until it ends. `EventSource` is not used, because it cannot send credentials in a header. */
-  async follow(signal: AbortSignal, onUpdate: (update: Update) => void): Promise<void> {
+  async follow(signal: AbortSignal, onUpdate: (update: FeedUpdate) => void): Promise<void> {
     const { body } = await this.#fetch('feed', { signal });
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
     let unfinished = '';
     for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
       const events = (unfinished + chunk.value).split('\n\n');
       unfinished = events.pop() ?? '';
-      for (const event of events) onUpdate(JSON.parse(event.slice('data: '.length)) as Update);
+      for (const event of events) onUpdate(JSON.parse(event.slice('data: '.length)) as FeedUpdate);
     }
   }
 
@@ -57,10 +66,10 @@ export class NodeClient {
     if (response.ok) return response;
     // A proxy's error page is not JSON. Its parse error counts as a failed connection.
     const { error } = (await response.json()) as { readonly error: string };
-    throw new Refusal(response.status, error);
+    throw new HttpError(response.status, error);
   }
 }
 
 export function failureText(error: unknown): string {
-  return error instanceof Refusal ? error.message : 'The node did not answer.';
+  return error instanceof HttpError ? error.message : 'The node did not answer.';
 }

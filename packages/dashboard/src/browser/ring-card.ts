@@ -1,10 +1,10 @@
 /** The ring: its picture, a table of its nodes, and the lookup of a key's replicas. */
 import { sizeText } from '@torc/base/quantity-text';
 import type { KeyName, KeyReplicas, NodeState, NodeView, Replica, Snapshot } from '../model.ts';
-import { card, type Column, el, errorNote, scrolling, select, table, textField, type View } from './elements.ts';
-import { latencyText, percentText, rateText, UNKNOWN } from './figures.ts';
+import { card, type Column, el, errorNote, scrollableRegion, select, table, textField, type View } from './elements.ts';
+import { latencyText, percentText, rateText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
-import { colourOf, ringPicture } from './ring-picture.ts';
+import { nodeColourClass, ringPicture } from './ring-picture.ts';
 import { useQuery } from './use-query.ts';
 
 const LOOKUP_EVERY_MS = 2000;
@@ -58,7 +58,7 @@ export function RingCard({ client, snapshot, databases, lookup, onLookup }: Ring
       el(
         'div',
         'ring-side',
-        scrolling('Nodes', table(nodeColumns(snapshot), nodes)),
+        scrollableRegion('Nodes', table(nodeColumns(snapshot), nodes)),
         form,
         error !== undefined && errorNote(error),
         found ? replicaList(found, snapshot) : error === undefined && el('p', 'lookup-help muted', LOOKUP_HELP),
@@ -77,16 +77,24 @@ function nodeColumns({ nodes, partitions }: Snapshot): Column<NodeView>[] {
     { title: 'Node', cell: ({ name, location }, index) => [nodeName(name, index), el('small', 'muted', location)] },
     { title: 'State', cell: ({ state }) => el('span', `state ${TONES[state]}`, state) },
     ...(partitions === 0 ? [] : placement),
-    { title: 'Commands/s', class: 'number', cell: ({ load }) => (load ? rateText(load.commandsPerSecond) : UNKNOWN) },
-    { title: 'CPU', class: 'number', cell: ({ load }) => (load ? percentText(load.cores) : UNKNOWN) },
+    {
+      title: 'Commands/s',
+      class: 'number',
+      cell: ({ load }) => (load ? rateText(load.commandsPerSecond) : UNKNOWN_VALUE_TEXT),
+    },
+    { title: 'CPU', class: 'number', cell: ({ load }) => (load ? percentText(load.cores) : UNKNOWN_VALUE_TEXT) },
     { title: 'p99', class: 'number wide', cell: ({ load }) => latencyText(load?.p99Ms ?? null) },
-    { title: 'Disk', class: 'number wide', cell: ({ load }) => (load ? sizeText(load.diskBytes) : UNKNOWN) },
-    { title: 'Memory', class: 'number wide', cell: ({ load }) => (load ? sizeText(load.memoryBytes) : UNKNOWN) },
+    { title: 'Disk', class: 'number wide', cell: ({ load }) => (load ? sizeText(load.diskBytes) : UNKNOWN_VALUE_TEXT) },
+    {
+      title: 'Memory',
+      class: 'number wide',
+      cell: ({ load }) => (load ? sizeText(load.memoryBytes) : UNKNOWN_VALUE_TEXT),
+    },
   ];
 }
 
 function nodeName(name: string, index: number): View {
-  return el('span', `node-name ${colourOf(index)}`, name);
+  return el('span', `node-name ${nodeColourClass(index)}`, name);
 }
 
 function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }: Snapshot): View {

@@ -4,7 +4,7 @@
  */
 import type { KeyReplicas, NodeView, Replica, Snapshot } from '../model.ts';
 import { el, type View } from './elements.ts';
-import { rateText } from './figures.ts';
+import { rateText } from './formatting.ts';
 
 const LOAD_RADIUS = 173;
 const NODE_BAND = { inner: 136, outer: 166 };
@@ -23,7 +23,7 @@ interface Arc {
 }
 
 /** The class that gives a node its colour. */
-export function colourOf(index: number): string {
+export function nodeColourClass(index: number): string {
   return `colour-${index % COLOURS}`;
 }
 
@@ -66,7 +66,9 @@ function partitionBands(leaders: readonly number[]): View[] {
     paths.set(leader, (paths.get(leader) ?? '') + band(HASH_BAND, from, to - 0.15 / Math.max(leaders.length, 64)));
     from = to;
   }
-  return Array.from(paths, ([leader, d]) => el('path', { class: leader < 0 ? 'leaderless' : colourOf(leader), d }));
+  return Array.from(paths, ([leader, d]) =>
+    el('path', { class: leader < 0 ? 'leaderless' : nodeColourClass(leader), d }),
+  );
 }
 
 function nodeArc({ node, index, from, to }: Arc, replica: Replica | undefined): View {
@@ -78,7 +80,7 @@ function nodeArc({ node, index, from, to }: Arc, replica: Replica | undefined): 
   const label = labelsOf(node, replica).find(({ length }) => length <= room) ?? '';
   return el(
     'g',
-    `node ${colourOf(index)} ${state === 'down' ? 'down' : ''} ${replica ? 'lit' : ''}`,
+    `node ${nodeColourClass(index)} ${state === 'down' ? 'down' : ''} ${replica ? 'lit' : ''}`,
     el('title', '', `${name}: ${state}`),
     el('path', { class: 'share', d: band(NODE_BAND, from, to) }),
     el('path', { class: 'track', d: line(LOAD_RADIUS, from, to) }),
@@ -113,7 +115,7 @@ function keyLines(position: number, arcs: readonly Arc[]): View {
   const [x, y] = pointAt((HASH_BAND.inner + HASH_BAND.outer) / 2, position);
   const lines = arcs.map(({ node, index, from, to }) => {
     const d = `M${x} ${y}Q0 0 ${pointAt(NODE_BAND.inner, (from + to) / 2).join(' ')}`;
-    return el('path', { class: `${colourOf(index)} ${node.state === 'down' ? 'down' : ''}`, d });
+    return el('path', { class: `${nodeColourClass(index)} ${node.state === 'down' ? 'down' : ''}`, d });
   });
   return el('g', 'key', ...lines, el('circle', { cx: x, cy: y, r: 8 }));
 }

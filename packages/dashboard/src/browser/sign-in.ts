@@ -1,7 +1,7 @@
 /** The form that asks for a user and a password. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { el, errorNote, textField, type View } from './elements.ts';
-import { failureText, NodeClient, Refusal } from './node-client.ts';
+import { failureText, NodeClient, HttpError } from './node-client.ts';
 
 export interface SignInProps {
   readonly onSignedIn: (client: NodeClient) => void;
@@ -23,7 +23,7 @@ export function SignIn({ onSignedIn, onCancel }: SignInProps): View {
     client.access().then(
       () => onSignedIn(client),
       (failure: unknown) => {
-        const isWrong = failure instanceof Refusal && failure.status === 401;
+        const isWrong = failure instanceof HttpError && failure.status === 401;
         setError(isWrong ? 'The password is wrong, or the user is unknown or disabled.' : failureText(failure));
       },
     );

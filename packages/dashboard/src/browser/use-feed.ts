@@ -1,7 +1,7 @@
 /** Follows the node's feed while the page is visible, and reconnects when it ends or falls silent. */
 import { useEffect, useState } from 'preact/hooks';
-import { HISTORY_MS, type Sample, type Update } from '../model.ts';
-import { type NodeClient, Refusal } from './node-client.ts';
+import { HISTORY_MS, type Sample, type FeedUpdate } from '../model.ts';
+import { type NodeClient, HttpError } from './node-client.ts';
 
 const RETRY_MS = 1000;
 
@@ -9,10 +9,10 @@ const RETRY_MS = 1000;
 const SILENCE_MS = 8000;
 
 export interface FeedState {
-  readonly update?: Update;
+  readonly update?: FeedUpdate;
   readonly samples: readonly Sample[];
   /** Present while there is no feed. `refusal` is the node's reason, if it answered. */
-  readonly outage?: { readonly forMs: number; readonly refusal: Refusal | undefined };
+  readonly outage?: { readonly forMs: number; readonly refusal: HttpError | undefined };
 }
 
 export function useFeed(client: NodeClient): FeedState {
@@ -46,8 +46,8 @@ async function keepFollowing(
 async function followOnce(
   client: NodeClient,
   stop: AbortSignal,
-  onUpdate: (update: Update) => void,
-): Promise<Refusal | undefined> {
+  onUpdate: (update: FeedUpdate) => void,
+): Promise<HttpError | undefined> {
   const attempt = new AbortController();
   const abort = (): void => attempt.abort();
   let watchdog = setTimeout(abort, SILENCE_MS);
@@ -60,7 +60,7 @@ async function followOnce(
     });
     return undefined;
   } catch (error) {
-    return error instanceof Refusal ? error : undefined;
+    return error instanceof HttpError ? error : undefined;
   } finally {
     clearTimeout(watchdog);
     stop.removeEventListener('abort', abort);

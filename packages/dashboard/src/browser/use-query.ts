@@ -7,7 +7,7 @@ import { failureText, type NodeClient, type Queries } from './node-client.ts';
 const DEBOUNCE_MS = 120;
 
 /** Both fields are absent until the first answer. The previous answer stays until the next one arrives. */
-export interface Answer<Reply> {
+export interface QueryResult<Reply> {
   readonly reply?: Reply;
   readonly error?: string;
 }
@@ -18,15 +18,15 @@ export function useQuery<Name extends keyof Queries>(
   name: Name,
   request: Queries[Name][0] | null,
   round: number,
-): Answer<Queries[Name][1]> {
-  const [answer, setAnswer] = useState<Answer<Queries[Name][1]>>({});
+): QueryResult<Queries[Name][1]> {
+  const [answer, setAnswer] = useState<QueryResult<Queries[Name][1]>>({});
   const text = JSON.stringify(request);
   const wanted = useRef(text);
   wanted.current = text;
   useEffect(() => {
     if (request === null) return setAnswer({});
     // The answer of an earlier round still counts, or a query that takes longer than a round would never be shown.
-    const show = (next: Answer<Queries[Name][1]>): void => {
+    const show = (next: QueryResult<Queries[Name][1]>): void => {
       if (wanted.current === text) setAnswer(next);
     };
     const timer = setTimeout(() => {

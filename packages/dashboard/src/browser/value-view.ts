@@ -2,8 +2,8 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { useEffect, useRef } from 'preact/hooks';
 import type { KeyName, ValuePage } from '../model.ts';
-import { el, emptyNote, errorNote, scrolling, table, userText, type View } from './elements.ts';
-import { expiryText, UNKNOWN } from './figures.ts';
+import { el, emptyNote, errorNote, scrollableRegion, table, userText, type View } from './elements.ts';
+import { expiryText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
 import { usePaging, useQuery } from './use-query.ts';
 
@@ -36,7 +36,7 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
     reply &&
       (reply.type === 'none'
         ? emptyNote('The key no longer exists.')
-        : [facts(reply), scrolling('Value', content(reply))]),
+        : [facts(reply), scrollableRegion('Value', content(reply))]),
     paging.buttons(reply?.cursor ?? null),
   );
 }
@@ -45,7 +45,7 @@ function facts({ type, length, ttlMs, sizeBytes }: ValuePage): View {
   const entries = [
     ['Type', type],
     [type === 'string' ? 'Bytes' : 'Elements', length.toLocaleString('en')],
-    ['Stored size', sizeBytes === null ? UNKNOWN : sizeText(sizeBytes)],
+    ['Stored size', sizeBytes === null ? UNKNOWN_VALUE_TEXT : sizeText(sizeBytes)],
     ['Expires', expiryText(ttlMs)],
   ];
   return el('dl', '', ...entries.map(([term, text]) => el('div', '', el('dt', 'muted', term), el('dd', '', text))));

@@ -1,16 +1,16 @@
 /** Compiles assignments and declarations of local variables. */
-import { Box, type Frame } from '../runtime/frame.ts';
+import { UpvalueBox, type Frame } from '../runtime/frame.ts';
 import type { Value } from '../runtime/values.ts';
 import type { Assignment, Expression, Reference, Target, Variable } from '../syntax/tree.ts';
 import { compileList } from './calls.ts';
-import { NORMAL, siteOf, type Compiler, type Evaluate, type Execute } from './code.ts';
+import { NORMAL_COMPLETION, siteOf, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
 import { writeIndex } from './tables.ts';
-import { compileBox, declare, isBoxed } from './variables.ts';
+import { compileBox, declareLocal, isBoxed } from './variables.ts';
 
 /** The target of an assignment. Its table and key are evaluated before the values, and are `nil` for a variable. */
 interface Place {
-  readonly objectOf: Evaluate;
-  readonly keyOf: Evaluate;
+  readonly objectOf: CompiledExpression;
+  readonly keyOf: CompiledExpression;
   readonly write: (frame: Frame, object: Value, key: Value, value: Value) => void;
 }
 
@@ -18,34 +18,34 @@ export function compileLocal(
   compiler: Compiler,
   variables: readonly Variable[],
   values: readonly Expression[],
-): Execute {
+): CompiledStatement {
   const [variable, value] = [variables[0], values[0]];
   if (variable !== undefined && value !== undefined && variables.length === 1 && values.length === 1) {
     const valueOf = compiler.expression(value);
     if (!isBoxed(variable)) return writeSlot(variable.slot, valueOf);
     return (frame) => {
-      frame.slots[variable.slot] = new Box(valueOf(frame));
-      return NORMAL;
+      frame.slots[variable.slot] = new UpvalueBox(valueOf(frame));
+      return NORMAL_COMPLETION;
     };
   }
   const valuesOf = compileList(compiler, values);
   return (frame) => {
     const list = valuesOf(frame);
-    for (let at = 0; at < variables.length; at += 1) declare(frame, variables[at] as Variable, list[at]);
-    return NORMAL;
+    for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, list[at]);
+    return NORMAL_COMPLETION;
   };
 }
 
 /** Compiles `local function`, whose variable must exist before the function captures it. */
-export function compileLocalFunction(compiler: Compiler, variable: Variable, value: Expression): Execute {
+export function compileLocalFunction(compiler: Compiler, variable: Variable, value: Expression): CompiledStatement {
   const assign = writeVariable({ kind: 'variable', variable, upvalue: undefined }, compiler.expression(value));
   return (frame) => {
-    declare(frame, variable, undefined);
+    declareLocal(frame, variable, undefined);
     return assign(frame);
   };
 }
 
-export function compileAssignment(compiler: Compiler, node: Assignment): Execute {
+export function compileAssignment(compiler: Compiler, node: Assignment): CompiledStatement {
   const [target, value] = [node.targets[0], node.values[0]];
   if (target === undefined || value === undefined || node.targets.length > 1 || node.values.length > 1) {
     return compileMultipleAssignment(compiler, node);
@@ -55,11 +55,11 @@ export function compileAssignment(compiler: Compiler, node: Assignment): Execute
   const { objectOf, keyOf, write } = compilePlace(compiler, target, node.line);
   return (frame) => {
     write(frame, objectOf(frame), keyOf(frame), valueOf(frame));
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-function compileMultipleAssignment(compiler: Compiler, { targets, values, line }: Assignment): Execute {
+function compileMultipleAssignment(compiler: Compiler, { targets, values, line }: Assignment): CompiledStatement {
   const places = targets.map((target) => compilePlace(compiler, target, line));
   const valuesOf = compileList(compiler, values);
   return (frame) => {
@@ -70,7 +70,7 @@ function compileMultipleAssignment(compiler: Compiler, { targets, values, line }
     for (let at = places.length - 1; at >= 0; at -= 1) {
       (places[at] as Place).write(frame, operands[2 * at], operands[2 * at + 1], list[at]);
     }
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
@@ -89,18 +89,18 @@ function compilePlace(compiler: Compiler, target: Target, line: number): Place {
   return { objectOf: compiler.expression(target.object), keyOf: compiler.expression(target.key), write };
 }
 
-function writeVariable(target: Reference, valueOf: Evaluate): Execute {
+function writeVariable(target: Reference, valueOf: CompiledExpression): CompiledStatement {
   if (!isBoxed(target.variable)) return writeSlot(target.variable.slot, valueOf);
   const boxOf = compileBox(target);
   return (frame) => {
     boxOf(frame).value = valueOf(frame);
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-function writeSlot(slot: number, valueOf: Evaluate): Execute {
+function writeSlot(slot: number, valueOf: CompiledExpression): CompiledStatement {
   return (frame) => {
     frame.slots[slot] = valueOf(frame);
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }

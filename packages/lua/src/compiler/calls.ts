@@ -1,23 +1,30 @@
 /** Compiles calls, `return` statements and lists of expressions, which are the places that handle multiple values. */
-import type { Frame, Site } from '../runtime/frame.ts';
-import { firstOf, isList, NO_VALUES, type Results, type Value } from '../runtime/values.ts';
+import type { Frame, SourceSite } from '../runtime/frame.ts';
+import { firstResultOf, isList, NO_VALUES, type Results, type Value } from '../runtime/values.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
 import { LuaClosure } from './closure.ts';
-import { describe, nameOf, RETURN, siteOf, TAIL_CALL } from './code.ts';
-import type { Compiler, Completion, Evaluate, EvaluateAll, EvaluateList, Execute } from './code.ts';
+import { describeExpression, nameOf, RETURN, siteOf, TAIL_CALL } from './code.ts';
+import type {
+  Compiler,
+  Completion,
+  CompiledExpression,
+  CompiledMultiValue,
+  CompiledList,
+  CompiledStatement,
+} from './code.ts';
 import { FieldReader } from './field-reader.ts';
 
 /** Compiles an expression that can have several values. Returns `undefined` for any other expression. */
-export function compileAll(compiler: Compiler, node: Expression): EvaluateAll | undefined {
+export function compileMultiValue(compiler: Compiler, node: Expression): CompiledMultiValue | undefined {
   if (node.kind === 'call') return compileCall(compiler, node);
   if (node.kind !== 'vararg') return undefined;
   return (frame) => frame.varargs;
 }
 
 /** Compiles a list, in which the last expression contributes all of its values. */
-export function compileList(compiler: Compiler, nodes: readonly Expression[]): EvaluateList {
+export function compileList(compiler: Compiler, nodes: readonly Expression[]): CompiledList {
   const last = nodes.at(-1);
-  const restOf = last === undefined ? undefined : compileAll(compiler, last);
+  const restOf = last === undefined ? undefined : compileMultiValue(compiler, last);
   const items = (restOf === undefined ? nodes : nodes.slice(0, -1)).map((node) => compiler.expression(node));
   if (restOf === undefined) return fixedList(items);
   return (frame) => {
@@ -34,7 +41,7 @@ export function compileList(compiler: Compiler, nodes: readonly Expression[]): E
   };
 }
 
-function fixedList(items: readonly Evaluate[]): EvaluateList {
+function fixedList(items: readonly CompiledExpression[]): CompiledList {
   const [a, b, c, d] = items;
   if (a === undefined) return () => [];
   if (b === undefined) return (frame) => [a(frame)];
@@ -42,29 +49,29 @@ function fixedList(items: readonly Evaluate[]): EvaluateList {
   if (d === undefined) return (frame) => [a(frame), b(frame), c(frame)];
   return (frame) => {
     const values = new Array<Value>(items.length);
-    for (let at = 0; at < items.length; at += 1) values[at] = (items[at] as Evaluate)(frame);
+    for (let at = 0; at < items.length; at += 1) values[at] = (items[at] as CompiledExpression)(frame);
     return values;
   };
 }
 
-export function compileCall(compiler: Compiler, node: Call): EvaluateAll {
+export function compileCall(compiler: Compiler, node: Call): CompiledMultiValue {
   if (node.method !== undefined) return compileCallWith(compiler, node, call);
   const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
   return (frame) => call(frame, site, calleeOf(frame), argsOf(frame));
 }
 
 /** Compiles a call of which only the first result is needed. */
-export function compileCallForValue(compiler: Compiler, node: Call): Evaluate {
+export function compileCallForValue(compiler: Compiler, node: Call): CompiledExpression {
   if (node.method !== undefined) return compileCallWith(compiler, node, callForValue);
   const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
-  return (frame) => firstOf(call(frame, site, calleeOf(frame), argsOf(frame)));
+  return (frame) => firstResultOf(call(frame, site, calleeOf(frame), argsOf(frame)));
 }
 
-export function compileReturn(compiler: Compiler, nodes: readonly Expression[]): Execute {
+export function compileReturn(compiler: Compiler, nodes: readonly Expression[]): CompiledStatement {
   const only = nodes.length === 1 ? nodes[0] : undefined;
   if (only?.kind === 'call') return compileCallWith(compiler, only, tailCall);
-  let resultsOf: EvaluateAll;
-  if (only !== undefined) resultsOf = compileAll(compiler, only) ?? compiler.expression(only);
+  let resultsOf: CompiledMultiValue;
+  if (only !== undefined) resultsOf = compileMultiValue(compiler, only) ?? compiler.expression(only);
   else resultsOf = nodes.length === 0 ? () => NO_VALUES : compileList(compiler, nodes);
   return (frame) => {
     frame.results = resultsOf(frame);
@@ -76,7 +83,7 @@ export function compileReturn(compiler: Compiler, nodes: readonly Expression[]):
 function compileCallWith<T>(
   compiler: Compiler,
   node: Call,
-  finish: (frame: Frame, site: Site, callee: Value, args: Value[]) => T,
+  finish: (frame: Frame, site: SourceSite, callee: Value, args: Value[]) => T,
 ): (frame: Frame) => T {
   const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
   if (node.method === undefined) return (frame) => finish(frame, site, calleeOf(frame), argsOf(frame));
@@ -90,10 +97,13 @@ function compileCallWith<T>(
   };
 }
 
-function compileCallParts(compiler: Compiler, node: Call): { calleeOf: Evaluate; argsOf: EvaluateList; site: Site } {
+function compileCallParts(
+  compiler: Compiler,
+  node: Call,
+): { calleeOf: CompiledExpression; argsOf: CompiledList; site: SourceSite } {
   const { callee, method, args, line } = node;
   const isMethodCall = method !== undefined;
-  const operands = [isMethodCall ? `method '${method}'` : describe(callee)];
+  const operands = [isMethodCall ? `method '${method}'` : describeExpression(callee)];
   return {
     calleeOf: compiler.expression(callee),
     // A method call reserves the first argument for its object.
@@ -102,16 +112,16 @@ function compileCallParts(compiler: Compiler, node: Call): { calleeOf: Evaluate;
   };
 }
 
-function call(frame: Frame, site: Site, callee: Value, args: Value[]): Results {
+function call(frame: Frame, site: SourceSite, callee: Value, args: Value[]): Results {
   frame.site = site;
   return callee instanceof LuaClosure ? callee.invoke(args) : frame.runtime.callAtSite(callee, args);
 }
 
-function callForValue(frame: Frame, site: Site, callee: Value, args: Value[]): Value {
-  return firstOf(call(frame, site, callee, args));
+function callForValue(frame: Frame, site: SourceSite, callee: Value, args: Value[]): Value {
+  return firstResultOf(call(frame, site, callee, args));
 }
 
-function tailCall(frame: Frame, site: Site, callee: Value, args: Value[]): Completion {
+function tailCall(frame: Frame, site: SourceSite, callee: Value, args: Value[]): Completion {
   if (callee instanceof LuaClosure) {
     frame.tailCallee = callee;
     frame.results = args;

@@ -1,19 +1,19 @@
 /** A function that is written in Lua: compiled code together with its upvalues. */
 import { LimitError } from '../runtime/errors.ts';
-import { Frame, type Box } from '../runtime/frame.ts';
+import { Frame, type UpvalueBox } from '../runtime/frame.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from '../runtime/table.ts';
 import { LuaFunction, NO_VALUES, type Results, type Value } from '../runtime/values.ts';
 import type { FunctionDefinition, Variable } from '../syntax/tree.ts';
-import { TAIL_CALL, type Compiler, type Evaluate, type Execute } from './code.ts';
-import { compileBox, declare } from './variables.ts';
+import { TAIL_CALL, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
+import { compileBox, declareLocal } from './variables.ts';
 
 /** The compiled code of a function. It refers to no machine, so any machine can run it. */
 export interface Prototype extends Pick<FunctionDefinition, 'parameters' | 'isVararg' | 'argTable' | 'slotCount'> {
   /** The JavaScript stack that a call uses, in the unit of `Frame.depth`. */
   readonly height: number;
   readonly steps: number;
-  readonly execute: Execute;
+  readonly execute: CompiledStatement;
 }
 
 /** The stack frames of a call itself, including those of a metamethod's dispatch. */
@@ -25,10 +25,10 @@ const MAX_VARARGS = 10_000;
 
 export class LuaClosure extends LuaFunction {
   readonly #runtime: Runtime;
-  readonly #upvalues: readonly Box[];
+  readonly #upvalues: readonly UpvalueBox[];
   readonly #code: Prototype;
 
-  constructor(runtime: Runtime, code: Prototype, upvalues: readonly Box[]) {
+  constructor(runtime: Runtime, code: Prototype, upvalues: readonly UpvalueBox[]) {
     super();
     this.#runtime = runtime;
     this.#upvalues = upvalues;
@@ -59,7 +59,7 @@ export class LuaClosure extends LuaFunction {
     const height = code.height + (args.length >>> 5);
     const frame = new Frame(this.#runtime, caller, height, this.#upvalues, new Array<Value>(code.slotCount));
     for (let at = 0; at < parameters.length; at += 1) {
-      declare(frame, parameters[at] as Variable, at < args.length ? args[at] : undefined);
+      declareLocal(frame, parameters[at] as Variable, at < args.length ? args[at] : undefined);
     }
     if (code.isVararg) bindVarargs(frame, code, args);
     this.#runtime.frame = frame;
@@ -74,7 +74,7 @@ function bindVarargs(frame: Frame, { parameters, argTable }: Prototype, args: re
   frame.runtime.spend(args.length >>> 2);
   frame.varargs = args.length > parameters.length ? args.slice(parameters.length) : NO_VALUES;
   if (argTable === undefined) return;
-  declare(frame, argTable.variable, argTable.isNil ? undefined : newArgTable(frame));
+  declareLocal(frame, argTable.variable, argTable.isNil ? undefined : newArgTable(frame));
 }
 
 function newArgTable({ runtime, varargs }: Frame): LuaTable {
@@ -98,7 +98,7 @@ export function compilePrototype(compiler: Compiler, node: FunctionDefinition): 
   };
 }
 
-export function compileFunction(compiler: Compiler, node: FunctionDefinition): Evaluate {
+export function compileFunction(compiler: Compiler, node: FunctionDefinition): CompiledExpression {
   const code = compilePrototype(compiler, node);
   const captures = node.captures.map(compileBox);
   const sizeBytes = CLOSURE_BYTES + captures.length * UPVALUE_BYTES;

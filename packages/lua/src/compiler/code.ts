@@ -1,42 +1,48 @@
 /** The kinds of closure that the compiler produces, and what the parts of the compiler need from each other. */
-import type { Frame, Site } from '../runtime/frame.ts';
+import type { Frame, SourceSite } from '../runtime/frame.ts';
 import type { Results, Value } from '../runtime/values.ts';
 import type { Block, Expression } from '../syntax/tree.ts';
 
 /** Evaluates an expression to one value. */
-export type Evaluate = (frame: Frame) => Value;
+export type CompiledExpression = (frame: Frame) => Value;
 
 /** Evaluates a call or `...` to all of its values. */
-export type EvaluateAll = (frame: Frame) => Results;
+export type CompiledMultiValue = (frame: Frame) => Results;
 
 /** Evaluates a list of expressions to a new array. */
-export type EvaluateList = (frame: Frame) => Value[];
+export type CompiledList = (frame: Frame) => Value[];
 
-export const NORMAL = 0;
+export const NORMAL_COMPLETION = 0;
 export const BREAK = 1;
 /** The function returns `frame.results`. */
 export const RETURN = 2;
 /** The function continues as `frame.tailCallee`, with `frame.results` as the arguments. */
 export const TAIL_CALL = 3;
-export type Completion = typeof NORMAL | typeof BREAK | typeof RETURN | typeof TAIL_CALL;
+export type Completion = typeof NORMAL_COMPLETION | typeof BREAK | typeof RETURN | typeof TAIL_CALL;
 
 /** Executes a statement or a block. */
-export type Execute = (frame: Frame) => Completion;
+export type CompiledStatement = (frame: Frame) => Completion;
 
 /** Compiles the children of a node. */
 export interface Compiler {
   readonly chunk: string;
-  expression(node: Expression): Evaluate;
-  block(node: Block): Execute;
+  expression(node: Expression): CompiledExpression;
+  block(node: Block): CompiledStatement;
 }
 
 /** Returns the site of an operation other than a call. */
-export function siteOf(compiler: Compiler, line: number, operands: readonly Expression[]): Site {
-  return { chunk: compiler.chunk, line, operands: operands.map(describe), calleeName: '?', isMethodCall: false };
+export function siteOf(compiler: Compiler, line: number, operands: readonly Expression[]): SourceSite {
+  return {
+    chunk: compiler.chunk,
+    line,
+    operands: operands.map(describeExpression),
+    calleeName: '?',
+    isMethodCall: false,
+  };
 }
 
 /** Describes an expression as Lua's error messages do, as in `local 'x'`. */
-export function describe(node: Expression): string | undefined {
+export function describeExpression(node: Expression): string | undefined {
   const name = nameOf(node);
   if (name === undefined) return undefined;
   if (node.kind === 'variable') return `${node.upvalue === undefined ? 'local' : 'upvalue'} '${name}'`;

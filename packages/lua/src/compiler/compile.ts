@@ -11,14 +11,21 @@ import type { Block, Expression, Statement } from '../syntax/tree.ts';
 import { compileAssignment, compileLocal, compileLocalFunction } from './assignments.ts';
 import { compileCall, compileCallForValue, compileReturn } from './calls.ts';
 import { compileFunction, compilePrototype, type Prototype } from './closure.ts';
-import { BREAK, NORMAL, type Compiler, type Evaluate, type EvaluateAll, type Execute } from './code.ts';
+import {
+  BREAK,
+  NORMAL_COMPLETION,
+  type Compiler,
+  type CompiledExpression,
+  type CompiledMultiValue,
+  type CompiledStatement,
+} from './code.ts';
 import {
   compileGenericFor,
   compileIf,
   compileNumericFor,
   compileRepeat,
   compileWhile,
-  sequence,
+  sequenceStatements,
 } from './control-flow.ts';
 import { compileBinary, compileConcatenation, compileUnary } from './operations.ts';
 import { compileGlobal, compileIndex, compileTable } from './tables.ts';
@@ -53,7 +60,7 @@ class TreeCompiler implements Compiler {
     this.chunk = chunk;
   }
 
-  expression(node: Expression): Evaluate {
+  expression(node: Expression): CompiledExpression {
     this.#runtime.spend(NODE_STEPS);
     switch (node.kind) {
       case 'constant':
@@ -83,11 +90,11 @@ class TreeCompiler implements Compiler {
     }
   }
 
-  block(node: Block): Execute {
-    return sequence(node.statements.map((statement) => this.#statement(statement)));
+  block(node: Block): CompiledStatement {
+    return sequenceStatements(node.statements.map((statement) => this.#statement(statement)));
   }
 
-  #statement(node: Statement): Execute {
+  #statement(node: Statement): CompiledStatement {
     switch (node.kind) {
       case 'local':
         return compileLocal(this, node.variables, node.values);
@@ -119,13 +126,13 @@ class TreeCompiler implements Compiler {
   }
 }
 
-function constant(value: Value): Evaluate {
+function constant(value: Value): CompiledExpression {
   return () => value;
 }
 
-function discardingResults(call: EvaluateAll): Execute {
+function discardingResults(call: CompiledMultiValue): CompiledStatement {
   return (frame) => {
     call(frame);
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }

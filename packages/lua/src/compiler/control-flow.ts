@@ -1,32 +1,32 @@
 /** Compiles blocks, conditionals and loops. Every iteration of a loop spends steps. */
-import type { Frame, Site } from '../runtime/frame.ts';
+import type { Frame, SourceSite } from '../runtime/frame.ts';
 import { toNumber } from '../runtime/operators.ts';
-import { isTruthy, listOf, type Value } from '../runtime/values.ts';
+import { isTruthy, resultListOf, type Value } from '../runtime/values.ts';
 import type { Block, Clause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
 import { compileList } from './calls.ts';
-import { BREAK, NORMAL, siteOf, type Compiler, type Execute } from './code.ts';
-import { declare } from './variables.ts';
+import { BREAK, NORMAL_COMPLETION, siteOf, type Compiler, type CompiledStatement } from './code.ts';
+import { declareLocal } from './variables.ts';
 
-export function sequence(statements: readonly Execute[]): Execute {
+export function sequenceStatements(statements: readonly CompiledStatement[]): CompiledStatement {
   const [first, second, third] = statements;
-  if (first === undefined) return () => NORMAL;
+  if (first === undefined) return () => NORMAL_COMPLETION;
   if (second === undefined) return first;
   if (third === undefined) {
     return (frame) => {
       const completion = first(frame);
-      return completion === NORMAL ? second(frame) : completion;
+      return completion === NORMAL_COMPLETION ? second(frame) : completion;
     };
   }
   return (frame) => {
     for (let at = 0; at < statements.length; at += 1) {
-      const completion = (statements[at] as Execute)(frame);
-      if (completion !== NORMAL) return completion;
+      const completion = (statements[at] as CompiledStatement)(frame);
+      if (completion !== NORMAL_COMPLETION) return completion;
     }
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-export function compileIf(compiler: Compiler, clauses: readonly Clause[]): Execute {
+export function compileIf(compiler: Compiler, clauses: readonly Clause[]): CompiledStatement {
   const branches = clauses.flatMap(({ condition, body }) =>
     condition === undefined ? [] : { test: compiler.expression(condition), execute: compiler.block(body) },
   );
@@ -35,16 +35,16 @@ export function compileIf(compiler: Compiler, clauses: readonly Clause[]): Execu
   const [only] = branches;
   if (only !== undefined && branches.length === 1) {
     const { test, execute } = only;
-    if (otherwise === undefined) return (frame) => (isTruthy(test(frame)) ? execute(frame) : NORMAL);
+    if (otherwise === undefined) return (frame) => (isTruthy(test(frame)) ? execute(frame) : NORMAL_COMPLETION);
     return (frame) => (isTruthy(test(frame)) ? execute(frame) : otherwise(frame));
   }
   return (frame) => {
     for (const { test, execute } of branches) if (isTruthy(test(frame))) return execute(frame);
-    return otherwise === undefined ? NORMAL : otherwise(frame);
+    return otherwise === undefined ? NORMAL_COMPLETION : otherwise(frame);
   };
 }
 
-export function compileWhile(compiler: Compiler, condition: Expression, body: Block): Execute {
+export function compileWhile(compiler: Compiler, condition: Expression, body: Block): CompiledStatement {
   const test = compiler.expression(condition);
   const execute = compiler.block(body);
   const { steps } = body;
@@ -52,13 +52,13 @@ export function compileWhile(compiler: Compiler, condition: Expression, body: Bl
     while (isTruthy(test(frame))) {
       frame.runtime.spend(steps);
       const completion = execute(frame);
-      if (completion !== NORMAL) return completion === BREAK ? NORMAL : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
     }
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-export function compileRepeat(compiler: Compiler, condition: Expression, body: Block): Execute {
+export function compileRepeat(compiler: Compiler, condition: Expression, body: Block): CompiledStatement {
   const test = compiler.expression(condition);
   const execute = compiler.block(body);
   const { steps } = body;
@@ -66,13 +66,13 @@ export function compileRepeat(compiler: Compiler, condition: Expression, body: B
     do {
       frame.runtime.spend(steps);
       const completion = execute(frame);
-      if (completion !== NORMAL) return completion === BREAK ? NORMAL : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
     } while (!isTruthy(test(frame)));
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-export function compileNumericFor(compiler: Compiler, node: NumericFor): Execute {
+export function compileNumericFor(compiler: Compiler, node: NumericFor): CompiledStatement {
   const startOf = compiler.expression(node.start);
   const limitOf = compiler.expression(node.limit);
   const stepOf = compiler.expression(node.step);
@@ -90,25 +90,28 @@ export function compileNumericFor(compiler: Compiler, node: NumericFor): Execute
     // Lua subtracts the step before the first iteration adds it, which can round the initial value.
     for (let value = start - step + step; step > 0 ? value <= limit : value >= limit; value += step) {
       frame.runtime.spend(steps);
-      declare(frame, variable, value);
+      declareLocal(frame, variable, value);
       const completion = execute(frame);
-      if (completion !== NORMAL) return completion === BREAK ? NORMAL : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
     }
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-function loopNumber(frame: Frame, site: Site, value: Value, role: string): number {
+function loopNumber(frame: Frame, site: SourceSite, value: Value, role: string): number {
   const number = toNumber(frame.runtime, value);
   if (number !== undefined) return number;
   frame.site = site;
   throw frame.runtime.error(`'for' ${role} must be a number`);
 }
 
-export function compileGenericFor(compiler: Compiler, { variables, values, body, line }: GenericFor): Execute {
+export function compileGenericFor(
+  compiler: Compiler,
+  { variables, values, body, line }: GenericFor,
+): CompiledStatement {
   const valuesOf = compileList(compiler, values);
   const execute = compiler.block(body);
-  const site: Site = { ...siteOf(compiler, line, []), calleeName: '(for generator)' };
+  const site: SourceSite = { ...siteOf(compiler, line, []), calleeName: '(for generator)' };
   const steps = body.steps + (variables.length >>> 2);
   return (frame) => {
     const { runtime } = frame;
@@ -117,12 +120,12 @@ export function compileGenericFor(compiler: Compiler, { variables, values, body,
     for (;;) {
       runtime.spend(steps);
       frame.site = site;
-      const results = listOf(runtime.callAtSite(initial[0], [initial[1], control]));
+      const results = resultListOf(runtime.callAtSite(initial[0], [initial[1], control]));
       control = results[0];
-      if (control === undefined) return NORMAL;
-      for (let at = 0; at < variables.length; at += 1) declare(frame, variables[at] as Variable, results[at]);
+      if (control === undefined) return NORMAL_COMPLETION;
+      for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, results[at]);
       const completion = execute(frame);
-      if (completion !== NORMAL) return completion === BREAK ? NORMAL : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
     }
   };
 }

@@ -2,17 +2,22 @@
  * Compiles unary and binary operators. Each operator has a closure of its own, which handles the common operand types
  * inline. One closure that took the operation as a parameter would add an indirect call to every evaluation.
  */
-import type { Frame, Site } from '../runtime/frame.ts';
+import type { Frame, SourceSite } from '../runtime/frame.ts';
 import { arithmetic, concatenate, lessOrEqual, lessThan, modulo, power, tablesEqual } from '../runtime/operators.ts';
 import type { ArithmeticEvent } from '../runtime/operators.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { isTruthy, type Value } from '../runtime/values.ts';
 import type { Binary, Concatenation, Unary } from '../syntax/tree.ts';
 import { compileList } from './calls.ts';
-import { constantName, siteOf, type Compiler, type Evaluate } from './code.ts';
-import { compileUncountedRead } from './variables.ts';
+import { constantName, siteOf, type Compiler, type CompiledExpression } from './code.ts';
+import { compileUnmeteredRead } from './variables.ts';
 
-const BINARY: Readonly<Record<Binary['operator'], (left: Evaluate, right: Evaluate, site: Site) => Evaluate>> = {
+const BINARY: Readonly<
+  Record<
+    Binary['operator'],
+    (left: CompiledExpression, right: CompiledExpression, site: SourceSite) => CompiledExpression
+  >
+> = {
   '+': (left, right, site) => (frame) => {
     const a = left(frame);
     const b = right(frame);
@@ -83,16 +88,16 @@ const BINARY: Readonly<Record<Binary['operator'], (left: Evaluate, right: Evalua
   },
 };
 
-export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): Evaluate {
+export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): CompiledExpression {
   // A comparison with a short constant reads the bytes of a string only if that is just as short.
   const isShortComparison = (operator === '==' || operator === '~=') && constantName(right) !== undefined;
-  const leftOf = isShortComparison && left.kind === 'variable' ? compileUncountedRead(left) : compiler.expression(left);
+  const leftOf = isShortComparison && left.kind === 'variable' ? compileUnmeteredRead(left) : compiler.expression(left);
   return BINARY[operator](leftOf, compiler.expression(right), siteOf(compiler, line, [left, right]));
 }
 
-export function compileUnary(compiler: Compiler, { operator, operand, line }: Unary): Evaluate {
+export function compileUnary(compiler: Compiler, { operator, operand, line }: Unary): CompiledExpression {
   const isLengthOfVariable = operator === '#' && operand.kind === 'variable';
-  const valueOf = isLengthOfVariable ? compileUncountedRead(operand) : compiler.expression(operand);
+  const valueOf = isLengthOfVariable ? compileUnmeteredRead(operand) : compiler.expression(operand);
   if (operator === 'not') return (frame) => !isTruthy(valueOf(frame));
   const site = siteOf(compiler, line, [operand]);
   if (operator === '-') {
@@ -110,7 +115,7 @@ export function compileUnary(compiler: Compiler, { operator, operand, line }: Un
   };
 }
 
-export function compileConcatenation(compiler: Compiler, { operands, line }: Concatenation): Evaluate {
+export function compileConcatenation(compiler: Compiler, { operands, line }: Concatenation): CompiledExpression {
   const operandsOf = compileList(
     compiler,
     operands.map((inner) => ({ kind: 'parenthesized', inner })),
@@ -123,12 +128,12 @@ export function compileConcatenation(compiler: Compiler, { operands, line }: Con
   };
 }
 
-function calculate(frame: Frame, site: Site, event: ArithmeticEvent, a: Value, b: Value): Value {
+function calculate(frame: Frame, site: SourceSite, event: ArithmeticEvent, a: Value, b: Value): Value {
   frame.site = site;
   return arithmetic(frame.runtime, event, a, b);
 }
 
-function equals(frame: Frame, site: Site, a: Value, b: Value): boolean {
+function equals(frame: Frame, site: SourceSite, a: Value, b: Value): boolean {
   frame.runtime.spendOnScan(b);
   if (a === b) return true;
   if (!(a instanceof LuaTable && b instanceof LuaTable)) return false;

@@ -1,23 +1,23 @@
 /** Compiles table constructors, and reads and writes of fields and globals. */
-import type { Frame, Site } from '../runtime/frame.ts';
-import { assignIndex, index, storeProblem } from '../runtime/operators.ts';
+import type { Frame, SourceSite } from '../runtime/frame.ts';
+import { assignIndex, index, tableStoreError } from '../runtime/operators.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from '../runtime/table.ts';
-import { reservedCount, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
-import { listOf, type Value } from '../runtime/values.ts';
+import { constructorCapacity, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
+import { resultListOf, type Value } from '../runtime/values.ts';
 import type { Global, Index, TableConstructor } from '../syntax/tree.ts';
-import { compileAll, compileList } from './calls.ts';
-import { constantName, siteOf, type Compiler, type Evaluate } from './code.ts';
+import { compileMultiValue, compileList } from './calls.ts';
+import { constantName, siteOf, type Compiler, type CompiledExpression } from './code.ts';
 import { FieldReader } from './field-reader.ts';
 
 /** Lua stores the positional items of a constructor in batches, each of which overrides earlier keyed fields. */
 const ITEMS_PER_BATCH = 50;
 
-export function compileGlobal(compiler: Compiler, node: Global): Evaluate {
+export function compileGlobal(compiler: Compiler, node: Global): CompiledExpression {
   const reader = new FieldReader(node.name, siteOf(compiler, node.line, []));
   return (frame) => reader.read(frame, frame.runtime.globals);
 }
 
-export function compileIndex(compiler: Compiler, node: Index): Evaluate {
+export function compileIndex(compiler: Compiler, node: Index): CompiledExpression {
   const objectOf = compiler.expression(node.object);
   const site = siteOf(compiler, node.line, [node.object]);
   const name = constantName(node.key);
@@ -39,8 +39,8 @@ export function compileIndex(compiler: Compiler, node: Index): Evaluate {
   };
 }
 
-export function writeIndex(frame: Frame, site: Site, object: Value, key: Value, value: Value): void {
-  if (object instanceof LuaTable && object.metatable === undefined && storeProblem(object, key) === undefined) {
+export function writeIndex(frame: Frame, site: SourceSite, object: Value, key: Value, value: Value): void {
+  if (object instanceof LuaTable && object.metatable === undefined && tableStoreError(object, key) === undefined) {
     frame.runtime.store(object, key, value);
   } else {
     frame.site = site;
@@ -48,7 +48,7 @@ export function writeIndex(frame: Frame, site: Site, object: Value, key: Value, 
   }
 }
 
-export function compileTable(compiler: Compiler, node: TableConstructor): Evaluate {
+export function compileTable(compiler: Compiler, node: TableConstructor): CompiledExpression {
   if (node.fields.some(({ key }) => key !== undefined)) return compileTableWithKeys(compiler, node);
   const itemsOf = compileList(
     compiler,
@@ -65,16 +65,16 @@ export function compileTable(compiler: Compiler, node: TableConstructor): Evalua
   };
 }
 
-function compileTableWithKeys(compiler: Compiler, node: TableConstructor): Evaluate {
+function compileTableWithKeys(compiler: Compiler, node: TableConstructor): CompiledExpression {
   const last = node.fields.at(-1);
-  const restOf = last !== undefined && last.key === undefined ? compileAll(compiler, last.value) : undefined;
+  const restOf = last !== undefined && last.key === undefined ? compileMultiValue(compiler, last.value) : undefined;
   const fields = (restOf === undefined ? node.fields : node.fields.slice(0, -1)).map(({ key, value }) => ({
     keyOf: key === undefined ? undefined : compiler.expression(key),
     valueOf: compiler.expression(value),
   }));
   const site = siteOf(compiler, node.line, []);
   const arraySize = reservedArraySize(node);
-  const nodeCount = roundUpToPowerOfTwo(reservedCount(fields.filter(({ keyOf }) => keyOf !== undefined).length));
+  const nodeCount = roundUpToPowerOfTwo(constructorCapacity(fields.filter(({ keyOf }) => keyOf !== undefined).length));
   const hasItems = node.fields.some(({ key }) => key === undefined);
   return (frame) => {
     const { runtime } = frame;
@@ -88,7 +88,7 @@ function compileTableWithKeys(compiler: Compiler, node: TableConstructor): Evalu
         storedCount = storeItems(frame, table, storedCount, items.splice(0));
       }
     }
-    if (restOf !== undefined) for (const item of listOf(restOf(frame))) items.push(item);
+    if (restOf !== undefined) for (const item of resultListOf(restOf(frame))) items.push(item);
     if (hasItems) storeItems(frame, table, storedCount, items);
     return table;
   };
@@ -106,5 +106,5 @@ function storeItems({ runtime }: Frame, table: LuaTable, storedCount: number, it
 function reservedArraySize({ fields }: TableConstructor): number {
   const last = fields.at(-1);
   const isOpen = last !== undefined && last.key === undefined && ['call', 'vararg'].includes(last.value.kind);
-  return reservedCount(fields.filter(({ key }) => key === undefined).length - Number(isOpen));
+  return constructorCapacity(fields.filter(({ key }) => key === undefined).length - Number(isOpen));
 }

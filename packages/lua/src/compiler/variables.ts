@@ -1,13 +1,14 @@
 /**
- * Compiles access to local variables and upvalues. A variable is stored directly in its slot, unless it needs a `Box`.
- * Each execution of its declaration creates a new box, so closures made in a loop do not share the variable.
+ * Compiles access to local variables and upvalues. A variable is stored directly in its slot, unless it needs a
+ * `UpvalueBox`. Each execution of its declaration creates a new box, so closures made in a loop do not share the
+ * variable.
  */
-import { Box, type Frame } from '../runtime/frame.ts';
-import { concatenate, meteredText } from '../runtime/operators.ts';
+import { UpvalueBox, type Frame } from '../runtime/frame.ts';
+import { concatenate, toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
 import type { Append, Reference, Variable } from '../syntax/tree.ts';
-import { NORMAL, siteOf, type Compiler, type Evaluate, type Execute } from './code.ts';
+import { NORMAL_COMPLETION, siteOf, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
 
 /**
  * The memory that links a suffix to a string. Once the links outweigh the string's bytes by the second number, the
@@ -20,18 +21,18 @@ export function isBoxed(variable: Variable): boolean {
   return variable.isCaptured || variable.isAppendedTo;
 }
 
-export function declare(frame: Frame, variable: Variable, value: Value): void {
-  frame.slots[variable.slot] = isBoxed(variable) ? new Box(value) : value;
+export function declareLocal(frame: Frame, variable: Variable, value: Value): void {
+  frame.slots[variable.slot] = isBoxed(variable) ? new UpvalueBox(value) : value;
 }
 
 /** Compiles the lookup of a boxed variable's box. */
-export function compileBox({ variable: { slot }, upvalue }: Reference): (frame: Frame) => Box {
-  if (upvalue === undefined) return (frame) => frame.slots[slot] as Box;
-  return (frame) => frame.upvalues[upvalue] as Box;
+export function compileBox({ variable: { slot }, upvalue }: Reference): (frame: Frame) => UpvalueBox {
+  if (upvalue === undefined) return (frame) => frame.slots[slot] as UpvalueBox;
+  return (frame) => frame.upvalues[upvalue] as UpvalueBox;
 }
 
-export function compileRead(node: Reference): Evaluate {
-  if (!node.variable.isAppendedTo) return compileUncountedRead(node);
+export function compileRead(node: Reference): CompiledExpression {
+  if (!node.variable.isAppendedTo) return compileUnmeteredRead(node);
   const boxOf = compileBox(node);
   return (frame) => {
     const box = boxOf(frame);
@@ -41,10 +42,10 @@ export function compileRead(node: Reference): Evaluate {
 }
 
 /** Compiles a read for an operation that neither keeps the value nor looks at the bytes of a string. */
-export function compileUncountedRead({ variable, upvalue }: Reference): Evaluate {
+export function compileUnmeteredRead({ variable, upvalue }: Reference): CompiledExpression {
   const { slot } = variable;
-  if (upvalue !== undefined) return (frame) => (frame.upvalues[upvalue] as Box).value;
-  if (isBoxed(variable)) return (frame) => (frame.slots[slot] as Box).value;
+  if (upvalue !== undefined) return (frame) => (frame.upvalues[upvalue] as UpvalueBox).value;
+  if (isBoxed(variable)) return (frame) => (frame.slots[slot] as UpvalueBox).value;
   return (frame) => frame.slots[slot] as Value;
 }
 
@@ -53,7 +54,7 @@ export function compileUncountedRead({ variable, upvalue }: Reference): Evaluate
  * quadratic time. JavaScript only links the two parts, and copies them when the bytes are first needed. So
  * only the suffix is counted here, and the whole string is counted when another operation reads the variable.
  */
-export function compileAppend(compiler: Compiler, { target, value }: Append): Execute {
+export function compileAppend(compiler: Compiler, { target, value }: Append): CompiledStatement {
   const boxOf = compileBox(target);
   const suffixes = value.operands.slice(1).map((operand) => compiler.expression(operand));
   const site = siteOf(compiler, value.line, value.operands);
@@ -62,9 +63,9 @@ export function compileAppend(compiler: Compiler, { target, value }: Append): Ex
     const box = boxOf(frame);
     const operands = [box.value];
     for (const suffix of suffixes) operands.push(suffix(frame));
-    let text = meteredText(runtime, operands[0]);
+    let text = toTextMetered(runtime, operands[0]);
     for (let at = 1; at < operands.length && text !== undefined; at += 1) {
-      const suffix = meteredText(runtime, operands[at]);
+      const suffix = toTextMetered(runtime, operands[at]);
       text = suffix === undefined ? undefined : text + runtime.counted(suffix);
     }
     if (text === undefined) {
@@ -78,11 +79,11 @@ export function compileAppend(compiler: Compiler, { target, value }: Append): Ex
       box.suffixCount += suffixes.length;
       if (box.suffixCount * LINK_BYTES > text.length + MAX_SPARE_LINK_BYTES) countAppended(runtime, box);
     }
-    return NORMAL;
+    return NORMAL_COMPLETION;
   };
 }
 
-function countAppended(runtime: Runtime, box: Box): void {
+function countAppended(runtime: Runtime, box: UpvalueBox): void {
   if (typeof box.value === 'string') box.value = runtime.counted(box.value);
   box.suffixCount = 0;
 }

@@ -3,18 +3,26 @@
  */
 import { parseInteger } from '../numbers/parse.ts';
 import { LuaError } from '../runtime/errors.ts';
-import { HostFunction, MAX_RESULTS, type Arguments, type Members } from '../runtime/host-function.ts';
-import { meteredText, toNumber, toText } from '../runtime/operators.ts';
+import { HostFunction, MAX_RESULTS, type Arguments, type LibraryMembers } from '../runtime/host-function.ts';
+import { toTextMetered, toNumber, toText } from '../runtime/operators.ts';
 import { positionPrefix, type Runtime } from '../runtime/runtime.ts';
 import { LuaTable } from '../runtime/table.ts';
-import { firstOf, isTruthy, listOf, LuaFunction, NO_VALUES, typeName, Userdata } from '../runtime/values.ts';
+import {
+  firstResultOf,
+  isTruthy,
+  resultListOf,
+  LuaFunction,
+  NO_VALUES,
+  typeName,
+  Userdata,
+} from '../runtime/values.ts';
 import type { Results, Value } from '../runtime/values.ts';
 import { checkWritable, nextPosition, rawSet } from './raw-access.ts';
 
 const COLLECTOR_OPTIONS = ['stop', 'restart', 'collect', 'count', 'step', 'setpause', 'setstepmul'];
 const ADDRESS_BYTES = 64;
 
-export function baseLibrary(runtime: Runtime): Members {
+export function baseLibrary(runtime: Runtime): LibraryMembers {
   const nextFunction = new HostFunction(runtime, next);
   const nextItemFunction = new HostFunction(runtime, nextItem);
   const addresses = new Addresses();
@@ -56,7 +64,7 @@ function error(args: Arguments, runtime: Runtime): never {
 
 function pcall(args: Arguments, runtime: Runtime): Results {
   const outcome = protectedCall(runtime, args.any(0), args.values.slice(1));
-  if (!(outcome instanceof LuaError)) return [true, ...listOf(outcome)];
+  if (!(outcome instanceof LuaError)) return [true, ...resultListOf(outcome)];
   if (!(outcome.value instanceof LuaTable)) return [false, outcome.value];
   // Redis 7 raises the errors of commands as tables. Its `pcall` returns their text, as earlier versions did.
   const message = outcome.value.get('err');
@@ -66,9 +74,9 @@ function pcall(args: Arguments, runtime: Runtime): Results {
 function xpcall(args: Arguments, runtime: Runtime): Results {
   const handler = args.any(1);
   const outcome = protectedCall(runtime, args.values[0], NO_VALUES);
-  if (!(outcome instanceof LuaError)) return [true, ...listOf(outcome)];
+  if (!(outcome instanceof LuaError)) return [true, ...resultListOf(outcome)];
   const handled = handler instanceof LuaFunction ? protectedCall(runtime, handler, [outcome.value]) : outcome;
-  return [false, handled instanceof LuaError ? 'error in error handling' : firstOf(handled)];
+  return [false, handled instanceof LuaError ? 'error in error handling' : firstResultOf(handled)];
 }
 
 /** Catches only Lua errors. Exceeded limits and the host's exceptions pass through. */
@@ -76,7 +84,7 @@ function protectedCall(runtime: Runtime, callee: Value, args: readonly Value[]):
   const { frame } = runtime;
   try {
     const results = runtime.call(callee, args);
-    runtime.spend(listOf(results).length >>> 2);
+    runtime.spend(resultListOf(results).length >>> 2);
     return results;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
@@ -173,10 +181,10 @@ function tonumber(args: Arguments, runtime: Runtime): Value {
 
 function tostring(value: Value, runtime: Runtime, addresses: Addresses): Value {
   if (typeof value === 'string') return value;
-  if (typeof value !== 'object') return runtime.counted(meteredText(runtime, value) ?? String(value ?? 'nil'));
+  if (typeof value !== 'object') return runtime.counted(toTextMetered(runtime, value) ?? String(value ?? 'nil'));
   if (value instanceof Userdata) return value.text;
   const handler = runtime.metamethod(value, '__tostring');
-  if (handler !== undefined) return firstOf(runtime.call(handler, [value]));
+  if (handler !== undefined) return firstResultOf(runtime.call(handler, [value]));
   runtime.allocate(ADDRESS_BYTES);
   return runtime.counted(`${typeName(value)}: 0x${addresses.of(value).toString(16).padStart(12, '0')}`);
 }

@@ -1,8 +1,8 @@
 /** The `bit` library (LuaBitOp): operations on signed 32-bit integers. */
-import type { Arguments, Members } from '../runtime/host-function.ts';
+import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
-export const BIT_LIBRARY: Members = {
+export const BIT_LIBRARY: LibraryMembers = {
   tobit: (args) => bitsAt(args, 0),
   bnot: (args) => ~bitsAt(args, 0),
   band: (args) => fold(args, (a, b) => a & b),

@@ -1,5 +1,5 @@
 /** The `cmsgpack` library: MessagePack without the binary and extension types, as in Redis. */
-import { MAX_RESULTS, type Arguments, type Members } from '../runtime/host-function.ts';
+import { MAX_RESULTS, type Arguments, type LibraryMembers } from '../runtime/host-function.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { Value } from '../runtime/values.ts';
@@ -7,7 +7,7 @@ import { decodeFloat, decodeInteger, encodeFloat, encodeInteger } from './binary
 import { arrayShape, forEachEntry, rawSet } from './raw-access.ts';
 import { StringBuilder } from './string-builder.ts';
 
-export const CMSGPACK_LIBRARY: Members = {
+export const CMSGPACK_LIBRARY: LibraryMembers = {
   pack,
   unpack: (args, runtime) => unpack(runtime, args.string(0), 0, 0),
   unpack_one: (args, runtime) => unpack(runtime, args.string(0), 1, args.int32(1, 0)),

@@ -1,5 +1,5 @@
 /** Fills the globals with the libraries that Redis offers, apart from `redis` itself, and makes them read-only. */
-import { createLibrary, type HostBody } from '../runtime/host-function.ts';
+import { createLibrary, type HostFunctionBody } from '../runtime/host-function.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { baseLibrary } from './base.ts';
 import { BIT_LIBRARY } from './bit.ts';
@@ -32,11 +32,11 @@ export function installLibraries(runtime: Runtime, generator: Rand48): void {
   globals.metatable = createLibrary(runtime, { __index: refuseUnknownGlobal });
 }
 
-const refuseCoroutine: HostBody = (_, runtime) => {
+const refuseCoroutine: HostFunctionBody = (_, runtime) => {
   throw runtime.error('coroutines are not supported');
 };
 
-const refuseUnknownGlobal: HostBody = (args, runtime) => {
+const refuseUnknownGlobal: HostFunctionBody = (args, runtime) => {
   const name = args.values[1];
   if (typeof name !== 'string' && typeof name !== 'number') {
     throw runtime.error('Second argument to luaProtectedTableError must be a string or number');

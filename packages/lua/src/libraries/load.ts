@@ -2,13 +2,13 @@
 import { LuaClosure } from '../compiler/closure.ts';
 import { checkSourceSize, compile } from '../compiler/compile.ts';
 import { LuaError } from '../runtime/errors.ts';
-import type { Arguments, Members } from '../runtime/host-function.ts';
-import { meteredText } from '../runtime/operators.ts';
+import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
+import { toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { firstOf, type Results } from '../runtime/values.ts';
+import { firstResultOf, type Results } from '../runtime/values.ts';
 import { StringBuilder } from './string-builder.ts';
 
-export const LOAD_FUNCTIONS: Members = { loadstring, load };
+export const LOAD_FUNCTIONS: LibraryMembers = { loadstring, load };
 
 /** The lengths to which Lua shortens the name of a chunk in error messages. */
 const MAX_NAME_LENGTH = 59;
@@ -25,9 +25,9 @@ function load(args: Arguments, runtime: Runtime): Results {
   return loadChunk(runtime, name, () => {
     const text = new StringBuilder(runtime);
     for (;;) {
-      const value = firstOf(runtime.call(reader, []));
+      const value = firstResultOf(runtime.call(reader, []));
       if (value === undefined || value === '') return text.finish();
-      const piece = meteredText(runtime, value);
+      const piece = toTextMetered(runtime, value);
       if (piece === undefined) throw runtime.error('reader function must return a string');
       text.add(piece);
       checkSourceSize(text.length);

@@ -1,6 +1,6 @@
 /** The `math` library (Lua 5.1 manual, section 5.6), with Redis's random number generator. */
 import { isNegative } from '../numbers/format.ts';
-import type { Arguments, HostBody, Members } from '../runtime/host-function.ts';
+import type { Arguments, HostFunctionBody, LibraryMembers } from '../runtime/host-function.ts';
 import { power } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { NO_VALUES, type Results } from '../runtime/values.ts';
@@ -9,8 +9,8 @@ const RADIANS_PER_DEGREE = Math.PI / 180;
 const MAX_RANDOM = 2 ** 31 - 1;
 const HALF_STATE = 2 ** 24;
 
-export function mathLibrary(generator: Rand48): Members {
-  const fmod: HostBody = (args) => args.number(0) % args.number(1);
+export function mathLibrary(generator: Rand48): LibraryMembers {
+  const fmod: HostFunctionBody = (args) => args.number(0) % args.number(1);
   return {
     abs: (args) => Math.abs(args.number(0)),
     acos: (args) => Math.acos(args.number(0)),

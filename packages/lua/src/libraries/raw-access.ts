@@ -1,12 +1,12 @@
 /** Table access for library functions. It ignores metamethods, but respects the read-only flag and spends steps. */
-import { READ_ONLY_MESSAGE, storeProblem } from '../runtime/operators.ts';
+import { READ_ONLY_MESSAGE, tableStoreError } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { LuaTable } from '../runtime/table.ts';
 import type { Value } from '../runtime/values.ts';
 
 /** Lua adds no position to the errors of this function, because they arise inside a library. */
 export function rawSet(runtime: Runtime, table: LuaTable, key: Value, value: Value): void {
-  const problem = storeProblem(table, key);
+  const problem = tableStoreError(table, key);
   if (problem !== undefined) throw runtime.errorWithValue(problem);
   runtime.spend(1);
   runtime.store(table, key, value);

@@ -6,7 +6,7 @@ import type { Arguments } from '../runtime/host-function.ts';
 import { lessThan } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { LuaTable } from '../runtime/table.ts';
-import { firstOf, isTruthy, NO_VALUES, type LuaFunction, type Results, type Value } from '../runtime/values.ts';
+import { firstResultOf, isTruthy, NO_VALUES, type LuaFunction, type Results, type Value } from '../runtime/values.ts';
 import { rawSet } from './raw-access.ts';
 
 export function sort(args: Arguments, runtime: Runtime): Results {
@@ -75,7 +75,7 @@ class Sorter {
   #isLess(a: Value, b: Value): boolean {
     this.#runtime.spend(1);
     if (this.#comparator === undefined) return lessThan(this.#runtime, a, b);
-    return isTruthy(firstOf(this.#comparator.invoke([a, b])));
+    return isTruthy(firstResultOf(this.#comparator.invoke([a, b])));
   }
 
   #swap(a: number, b: number): void {

@@ -1,12 +1,12 @@
 /** The `struct` library, which packs values into binary strings. Sizes and byte order default to those of x86-64. */
-import { MAX_RESULTS, type Arguments, type Members } from '../runtime/host-function.ts';
+import { MAX_RESULTS, type Arguments, type LibraryMembers } from '../runtime/host-function.ts';
 import { toNumber } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
 import { decodeFloat, decodeInteger, encodeFloat, encodeInteger, reverseBytes, toUint64 } from './binary.ts';
 import { StringBuilder } from './string-builder.ts';
 
-export const STRUCT_LIBRARY: Members = { pack, unpack, size };
+export const STRUCT_LIBRARY: LibraryMembers = { pack, unpack, size };
 
 const FIXED_SIZES: ReadonlyMap<string, number> = new Map(
   Object.entries({ b: 1, B: 1, h: 2, H: 2, l: 8, L: 8, T: 8, f: 4, d: 8, x: 1, s: 0 }),

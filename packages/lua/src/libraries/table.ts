@@ -1,13 +1,13 @@
 /** The `table` library (Lua 5.1 manual, section 5.5), with the functions of Lua 5.0 that Redis still has. */
-import type { Arguments, Members } from '../runtime/host-function.ts';
-import { meteredText } from '../runtime/operators.ts';
+import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
+import { toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { firstOf, NO_VALUES, typeName, type Results } from '../runtime/values.ts';
+import { firstResultOf, NO_VALUES, typeName, type Results } from '../runtime/values.ts';
 import { forEachEntry, nextPosition, rawSet } from './raw-access.ts';
 import { sort } from './sort.ts';
 import { StringBuilder } from './string-builder.ts';
 
-export const TABLE_LIBRARY: Members = {
+export const TABLE_LIBRARY: LibraryMembers = {
   concat,
   foreach,
   foreachi,
@@ -30,7 +30,7 @@ function concat(args: Arguments, runtime: Runtime): string {
   const result = new StringBuilder(runtime);
   for (let index = first; index <= last; index += 1) {
     const value = table.get(index);
-    const text = meteredText(runtime, value);
+    const text = toTextMetered(runtime, value);
     if (text === undefined) {
       throw runtime.error(`invalid value (${typeName(value)}) at index ${index} in table for 'concat'`);
     }
@@ -73,7 +73,7 @@ function foreach(args: Arguments, runtime: Runtime): Results {
   const table = args.table(0);
   const visit = args.callback(1);
   for (let at = nextPosition(runtime, table, 0); at >= 0; at = nextPosition(runtime, table, at + 1)) {
-    const result = firstOf(runtime.call(visit, [table.keyAt(at), table.valueAt(at)]));
+    const result = firstResultOf(runtime.call(visit, [table.keyAt(at), table.valueAt(at)]));
     if (result !== undefined) return result;
   }
   return NO_VALUES;
@@ -84,7 +84,7 @@ function foreachi(args: Arguments, runtime: Runtime): Results {
   const visit = args.callback(1);
   const length = runtime.lengthOf(table);
   for (let index = 1; index <= length; index += 1) {
-    const result = firstOf(runtime.call(visit, [index, table.get(index)]));
+    const result = firstResultOf(runtime.call(visit, [index, table.get(index)]));
     if (result !== undefined) return result;
   }
   return NO_VALUES;

@@ -4,7 +4,7 @@ import type { Runtime } from './runtime.ts';
 import { NO_VALUES, type Results, type Value } from './values.ts';
 
 /** An operation in the source text that can fail or call a function. */
-export interface Site extends Position {
+export interface SourceSite extends Position {
   /** Describes each operand for error messages, as in `local 'x'`, if it has a name. */
   readonly operands: readonly (string | undefined)[];
   /** The name under which a function is called here, or `?`. */
@@ -13,7 +13,7 @@ export interface Site extends Position {
 }
 
 /** Holds a local variable that closures share. */
-export class Box {
+export class UpvalueBox {
   value: Value;
   /** The number of suffixes that have been appended to a string since it was last counted as a whole. */
   suffixCount = 0;
@@ -28,11 +28,11 @@ export class Frame {
   readonly parent: Frame | undefined;
   /** An estimate of the number of JavaScript stack frames that this call and its callers use. */
   readonly depth: number;
-  readonly upvalues: readonly Box[];
-  /** The local variables. The compiler knows which slots hold a `Box`. */
-  readonly slots: (Value | Box)[];
+  readonly upvalues: readonly UpvalueBox[];
+  /** The local variables. The compiler knows which slots hold a `UpvalueBox`. */
+  readonly slots: (Value | UpvalueBox)[];
   /** The latest operation that could fail or call. It stays `undefined` in the frame of a host function. */
-  site: Site | undefined = undefined;
+  site: SourceSite | undefined = undefined;
   varargs: readonly Value[] = NO_VALUES;
   /** The values of the `return` statement, or the arguments of the tail call. */
   results: Results = NO_VALUES;
@@ -44,8 +44,8 @@ export class Frame {
     runtime: Runtime,
     parent: Frame | undefined,
     height: number,
-    upvalues: readonly Box[],
-    slots: (Value | Box)[],
+    upvalues: readonly UpvalueBox[],
+    slots: (Value | UpvalueBox)[],
   ) {
     this.runtime = runtime;
     this.parent = parent;

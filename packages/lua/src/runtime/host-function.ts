@@ -1,6 +1,6 @@
 /** Functions that are written in TypeScript and called from Lua, and the checks of their arguments. */
 import type { LuaError } from './errors.ts';
-import { meteredText, toNumber } from './operators.ts';
+import { toTextMetered, toNumber } from './operators.ts';
 import type { Runtime } from './runtime.ts';
 import { LuaTable } from './table.ts';
 import { LuaFunction, typeName, type Results, type Value } from './values.ts';
@@ -10,16 +10,16 @@ import { LuaFunction, typeName, type Results, type Value } from './values.ts';
  * other exception ends the run, and reaches the caller of the machine unchanged. The body must count large results with
  * `runtime.allocate`, and long work with `runtime.spend`.
  */
-export type HostBody = (args: Arguments, runtime: Runtime) => Results;
+export type HostFunctionBody = (args: Arguments, runtime: Runtime) => Results;
 
 /** The most values that a library function returns, as in Lua. */
 export const MAX_RESULTS = 8000;
 
 export class HostFunction extends LuaFunction {
   readonly #runtime: Runtime;
-  readonly #body: HostBody;
+  readonly #body: HostFunctionBody;
 
-  constructor(runtime: Runtime, body: HostBody) {
+  constructor(runtime: Runtime, body: HostFunctionBody) {
     super();
     this.#runtime = runtime;
     this.#body = body;
@@ -54,7 +54,7 @@ export class Arguments {
 
   string(at: number, fallback?: string): string {
     const value = this.values[at];
-    const text = value === undefined ? fallback : meteredText(this.#runtime, value);
+    const text = value === undefined ? fallback : toTextMetered(this.#runtime, value);
     if (text === undefined) throw this.typeError(at, 'string');
     return text;
   }
@@ -110,10 +110,10 @@ export class Arguments {
 }
 
 /** The members of a library. A JavaScript function becomes a `HostFunction`. */
-export type Members = Readonly<Record<string, HostBody | Value>>;
+export type LibraryMembers = Readonly<Record<string, HostFunctionBody | Value>>;
 
 /** Adds members to a table, and makes the table read-only for scripts. */
-export function createLibrary(runtime: Runtime, members: Members, table: LuaTable = new LuaTable()): LuaTable {
+export function createLibrary(runtime: Runtime, members: LibraryMembers, table: LuaTable = new LuaTable()): LuaTable {
   for (const [name, member] of Object.entries(members)) {
     table.set(name, typeof member === 'function' ? new HostFunction(runtime, member) : member);
   }

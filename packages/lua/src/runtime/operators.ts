@@ -6,7 +6,7 @@ import { formatNumber } from '../numbers/format.ts';
 import { parseNumber } from '../numbers/parse.ts';
 import type { Runtime } from './runtime.ts';
 import { LuaTable } from './table.ts';
-import { firstOf, isTruthy, LuaFunction, typeName, type Value } from './values.ts';
+import { firstResultOf, isTruthy, LuaFunction, typeName, type Value } from './values.ts';
 
 export type ArithmeticEvent = '__add' | '__sub' | '__mul' | '__div' | '__mod' | '__pow' | '__unm';
 
@@ -28,7 +28,7 @@ export function toText(value: Value): string | undefined {
 }
 
 /** Like `toText`, and spends the steps for formatting a number. */
-export function meteredText(runtime: Runtime, value: Value): string | undefined {
+export function toTextMetered(runtime: Runtime, value: Value): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') return undefined;
   runtime.spendOnFormat(value);
@@ -47,7 +47,7 @@ export function index(runtime: Runtime, object: Value, key: Value): Value {
     } else if (handler === undefined) {
       throw runtime.typeError('index', current, hops === 0 ? operandName(runtime, 0) : undefined);
     }
-    if (handler instanceof LuaFunction) return firstOf(handler.invoke([current, key]));
+    if (handler instanceof LuaFunction) return firstResultOf(handler.invoke([current, key]));
     current = handler;
   }
   throw runtime.error('loop in gettable');
@@ -58,7 +58,7 @@ export function assignIndex(runtime: Runtime, object: Value, key: Value, value: 
   for (let hops = 0; hops < MAX_METATABLE_CHAIN; hops += 1) {
     const handler = runtime.metamethod(current, '__newindex');
     if (current instanceof LuaTable) {
-      const problem = storeProblem(current, key);
+      const problem = tableStoreError(current, key);
       if (problem !== undefined) throw runtime.error(problem);
       if (handler === undefined || current.get(key) !== undefined) return runtime.store(current, key, value);
     } else if (handler === undefined) {
@@ -76,7 +76,7 @@ export function assignIndex(runtime: Runtime, object: Value, key: Value, value: 
 }
 
 /** Returns the error message if a script may not store this key in this table. */
-export function storeProblem(table: LuaTable, key: Value): string | undefined {
+export function tableStoreError(table: LuaTable, key: Value): string | undefined {
   if (table.isReadOnly) return READ_ONLY_MESSAGE;
   if (key === undefined) return 'table index is nil';
   return Number.isNaN(key) ? 'table index is NaN' : undefined;
@@ -129,8 +129,8 @@ export function concatenate(runtime: Runtime, operands: readonly Value[]): Value
   let isNewString = false;
   for (let at = operands.length - 2; at >= 0; at -= 1) {
     const left = operands[at];
-    const a = meteredText(runtime, left);
-    const b = meteredText(runtime, right);
+    const a = toTextMetered(runtime, left);
+    const b = toTextMetered(runtime, right);
     if (a !== undefined && b !== undefined) {
       // A measurement would miss the part that is already joined, so the whole must fit.
       runtime.checkFits(a.length + b.length);
@@ -187,7 +187,7 @@ function failToCompare(runtime: Runtime, left: Value, right: Value): never {
 function callHandler(runtime: Runtime, handler: Value, left: Value, right: Value): Value {
   const isCallable = handler instanceof LuaFunction || runtime.metamethod(handler, '__call') instanceof LuaFunction;
   if (!isCallable) throw runtime.typeError('call', handler, undefined);
-  return firstOf(runtime.callAtSite(handler, [left, right]));
+  return firstResultOf(runtime.callAtSite(handler, [left, right]));
 }
 
 function operandName(runtime: Runtime, operand: number): string | undefined {

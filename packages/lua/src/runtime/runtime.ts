@@ -3,7 +3,7 @@
  * use it to raise errors, call Lua functions and count what they allocate.
  */
 import { LimitError, LuaError } from './errors.ts';
-import { Frame, type Box, type Site } from './frame.ts';
+import { Frame, type UpvalueBox, type SourceSite } from './frame.ts';
 import { Meter, type Budget } from './meter.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from './table.ts';
 import { LuaFunction, typeName, type Results, type Value } from './values.ts';
@@ -17,7 +17,7 @@ const ERROR_STEPS = 100;
  * the main thread. The rest is left for the host.
  */
 const DEFAULT_MAX_DEPTH = 4000;
-const NO_UPVALUES: readonly Box[] = [];
+const NO_UPVALUES: readonly UpvalueBox[] = [];
 const NO_SLOTS: Value[] = [];
 
 export class Runtime extends Meter {
@@ -74,7 +74,7 @@ export class Runtime extends Meter {
   }
 
   checkDepth(depth: number): void {
-    if (depth > this.#maxDepth) throw stackOverflow();
+    if (depth > this.#maxDepth) throw stackOverflowError();
   }
 
   /** Returns the result of `#`, and spends the steps for a search in the hash part. */
@@ -124,7 +124,7 @@ export class Runtime extends Meter {
   }
 
   /** Returns the position at a level of the call stack, where 1 is the caller of the running host function. */
-  siteAt(level: number): Site | undefined {
+  siteAt(level: number): SourceSite | undefined {
     let frame: Frame | undefined = this.frame;
     let remaining = level - 1;
     for (; remaining > 0 && frame !== undefined; frame = frame.parent) {
@@ -136,10 +136,10 @@ export class Runtime extends Meter {
   }
 }
 
-export function stackOverflow(): LimitError {
+export function stackOverflowError(): LimitError {
   return new LimitError('depth', 'stack overflow: the script nests its calls too deeply');
 }
 
-export function positionPrefix(site: Site | undefined): string {
+export function positionPrefix(site: SourceSite | undefined): string {
   return site === undefined ? '' : `${site.chunk}:${site.line}: `;
 }

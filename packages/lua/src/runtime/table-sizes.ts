@@ -9,7 +9,7 @@ export function roundUpToPowerOfTwo(count: number): number {
 }
 
 /** Returns the room that a constructor reserves for `count` items. Lua rounds it up to four significant bits. */
-export function reservedCount(count: number): number {
+export function constructorCapacity(count: number): number {
   let shift = 0;
   let leading = count;
   for (; leading >= 16; shift += 1) leading = (leading + 1) >>> 1;
@@ -17,7 +17,7 @@ export function reservedCount(count: number): number {
 }
 
 /** Counts the keys of a table that is full, to choose its new sizes. */
-export class KeyCensus {
+export class RehashKeyCounter {
   /** Element `b` counts the integer keys above 2^(b - 1), up to 2^b. */
   readonly #countsByBits: number[] = [];
   #count = 0;

@@ -12,7 +12,7 @@
  *    keys, as Lua allows.
  */
 import { HashLayout, hashOf, NO_ENTRY } from './hash-layout.ts';
-import { KeyCensus, roundUpToPowerOfTwo } from './table-sizes.ts';
+import { RehashKeyCounter, roundUpToPowerOfTwo } from './table-sizes.ts';
 import type { Value } from './values.ts';
 
 /** Estimated heap sizes, for the memory limit. */
@@ -68,7 +68,7 @@ export class LuaTable {
     if (typeof key === 'number' && this.#isInArray(key)) return this.#setInArray(key, value, meter);
     const entry = this.entryOf(key);
     if (entry < 0) return this.#insert(key, value, meter);
-    if (value === undefined) this.#laidOut();
+    if (value === undefined) this.#ensureLayout();
     this.values[entry] = value;
   }
 
@@ -76,7 +76,7 @@ export class LuaTable {
   reserveArray(size: number, meter: TableMeter): void {
     if (size <= this.#arraySize) return;
     if (this.keys.length === 0) this.#arraySize = size;
-    else this.#resize(size, this.#laidOut().entries.length, meter);
+    else this.#resize(size, this.#ensureLayout().entries.length, meter);
   }
 
   /**
@@ -105,7 +105,7 @@ export class LuaTable {
 
   /** The number of positions that a traversal visits. A position whose value is `nil` must be skipped. */
   get positionCount(): number {
-    return this.array.length + (this.keys.length === 0 ? 0 : this.#laidOut().entries.length);
+    return this.array.length + (this.keys.length === 0 ? 0 : this.#ensureLayout().entries.length);
   }
 
   /** The position must have a value. */
@@ -123,7 +123,7 @@ export class LuaTable {
   positionAfter(key: Value): number {
     if (typeof key === 'number' && this.#isInArray(key)) return Math.min(key, this.array.length);
     const entry = this.entryOf(key);
-    return entry < 0 ? -1 : this.array.length + (this.#laidOut().nodes[entry] as number) + 1;
+    return entry < 0 ? -1 : this.array.length + (this.#ensureLayout().nodes[entry] as number) + 1;
   }
 
   /** Returns the index of a key in `keys`, or -1. */
@@ -135,7 +135,7 @@ export class LuaTable {
   }
 
   #entryAt(position: number): number {
-    return this.#laidOut().entries[position - this.array.length] as number;
+    return this.#ensureLayout().entries[position - this.array.length] as number;
   }
 
   #isInArray(key: number): boolean {
@@ -167,7 +167,7 @@ export class LuaTable {
       this.#arraySize = roundUpToPowerOfTwo(key);
       return this.#setInArray(key, value, meter);
     }
-    const layout = this.#laidOut();
+    const layout = this.#ensureLayout();
     const hash = hashOf(key, keys.length);
     const occupant = layout.occupant(key, hash);
     if (occupant !== NO_ENTRY && this.values[occupant] === undefined) {
@@ -186,7 +186,7 @@ export class LuaTable {
   /** Resizes both parts for the keys that have a value, and one more. */
   #rehash(newKey: Value, meter: TableMeter | undefined): void {
     const { array, keys, values } = this;
-    const census = new KeyCensus();
+    const census = new RehashKeyCounter();
     census.add(newKey);
     if (this.#sequenceLength === HAS_HOLES) {
       meter?.spend(array.length >>> 1);
@@ -198,7 +198,7 @@ export class LuaTable {
   }
 
   #resize(arraySize: number, nodeCount: number, meter: TableMeter | undefined): void {
-    const layout = this.#laidOut();
+    const layout = this.#ensureLayout();
     const { array, keys, values } = this;
     meter?.spend(keys.length + (nodeCount >>> 1));
     this.#arraySize = arraySize;
@@ -220,7 +220,7 @@ export class LuaTable {
     layout.resize(nodeCount);
   }
 
-  #laidOut(): HashLayout {
+  #ensureLayout(): HashLayout {
     return this.#layout ?? this.#replay();
   }
 

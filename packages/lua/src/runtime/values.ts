@@ -32,11 +32,11 @@ export class Userdata {
 
 export const isList = Array.isArray as (results: Results) => results is readonly Value[];
 
-export function firstOf(results: Results): Value {
+export function firstResultOf(results: Results): Value {
   return isList(results) ? results[0] : results;
 }
 
-export function listOf(results: Results): readonly Value[] {
+export function resultListOf(results: Results): readonly Value[] {
   return isList(results) ? results : [results];
 }
 

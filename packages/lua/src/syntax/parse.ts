@@ -14,7 +14,7 @@ import { isStackOverflow, type LuaError } from '../runtime/errors.ts';
 import type { Meter } from '../runtime/meter.ts';
 import { MAX_SYNTAX_LEVELS, type Source } from './source.ts';
 
-export interface Parsed {
+export interface ParsedChunk {
   readonly chunk: Chunk;
   /** Maps the end offset of each token that precedes a `)` to the end offset of that `)`. */
   readonly closingParentheses: ReadonlyMap<number, number>;
@@ -33,7 +33,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map(
 );
 
 /** Throws a `LuaError` if the source is not valid Lua. */
-export function parse(source: Source, meter: Meter): Parsed {
+export function parse(source: Source, meter: Meter): ParsedChunk {
   let lastNode: Node | undefined;
   const onCreateNode = (node: Node): void => {
     lastNode = node;

@@ -4,7 +4,7 @@
  */
 import type * as Ast from 'luaparse';
 import type { Meter } from '../runtime/meter.ts';
-import { decodeString, parse, rangeOf, type Parsed } from './parse.ts';
+import { decodeString, parse, rangeOf, type ParsedChunk } from './parse.ts';
 import { FunctionScope } from './scope.ts';
 import { MAX_SYNTAX_LEVELS, type Source } from './source.ts';
 import type {
@@ -34,13 +34,13 @@ export function resolve(source: Source, meter: Meter): FunctionDefinition {
 
 class Resolver {
   readonly #source: Source;
-  readonly #parsed: Parsed;
+  readonly #parsed: ParsedChunk;
   readonly #meter: Meter;
   #scope = new FunctionScope(undefined);
   #level = 0;
   #nodeCount = 0;
 
-  constructor(source: Source, parsed: Parsed, meter: Meter) {
+  constructor(source: Source, parsed: ParsedChunk, meter: Meter) {
     this.#source = source;
     this.#parsed = parsed;
     this.#meter = meter;

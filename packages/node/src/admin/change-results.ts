@@ -6,7 +6,7 @@ import { TopologyError } from '@torc/cluster/topology/topology';
 
 export type { ChangePlan, ChangeRequest, JoiningNode };
 
-export interface Refused {
+export interface RefusedChange {
   readonly refused: RefusalCode;
   /** The reason for the rejection, with advice on what to do instead. */
   readonly message: string;
@@ -36,7 +36,7 @@ export interface ChangeStatus {
 }
 
 /** The data that a new node needs to start as a member. */
-export interface Admission {
+export interface JoinAdmission {
   readonly actor: number;
   /** The encoded topology. */
   readonly topology: Uint8Array;
@@ -51,8 +51,8 @@ export interface ChangeOptions {
   readonly freeBytes?: number;
 }
 
-/** Runs `work`, and converts a `TopologyError` into a `Refused` result. */
-export async function refusing<T>(work: () => Promise<T>): Promise<T | Refused> {
+/** Runs `work`, and converts a `TopologyError` into a `RefusedChange` result. */
+export async function catchRefusal<T>(work: () => Promise<T>): Promise<T | RefusedChange> {
   try {
     return await work();
   } catch (error) {

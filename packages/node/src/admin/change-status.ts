@@ -1,7 +1,7 @@
 /** Computes the progress of a membership change from one member's topology and failure detector. */
 import { reserveBytes } from '@torc/cluster/moves/change-plan';
-import { leaverOf, type Remainder, remainderOf } from '@torc/cluster/moves/open-changes';
-import { isOpen, type MemberChange } from '@torc/cluster/topology/member-change';
+import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/open-changes';
+import { isUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import type { ChangeStatus } from './change-results.ts';
@@ -12,7 +12,7 @@ export function changeStatus(view: View, change: MemberChange): ChangeStatus {
   const { topology } = view.ring;
   const { id, kind, node, replacement, weight, state, by, replicas, bytes, log } = change;
   const down = new Set(topology.members.map(({ actor }) => actor).filter((actor) => view.mover.isDown(actor)));
-  const remainder = isOpen(change) ? remainderOf(topology, change, down) : undefined;
+  const remainder = isUnfinished(change) ? remainingMovesOf(topology, change, down) : undefined;
   // Cap the remaining replicas at this change's planned total, because a later change may have added moves.
   const replicasLeft = Math.min(remainder?.replicas ?? 0, replicas);
   return {
@@ -24,7 +24,7 @@ export function changeStatus(view: View, change: MemberChange): ChangeStatus {
     state,
     by,
     beganMs: log[0]?.wallMs ?? 0,
-    endedMs: isOpen(change) ? null : (log.at(-1)?.wallMs ?? 0),
+    endedMs: isUnfinished(change) ? null : (log.at(-1)?.wallMs ?? 0),
     replicas,
     replicasLeft,
     bytes,
@@ -37,7 +37,7 @@ export function changeStatus(view: View, change: MemberChange): ChangeStatus {
 function obstacleOf(
   { gossip, ring }: View,
   change: MemberChange,
-  { partitions, receivers }: Remainder,
+  { partitions, receivers }: RemainingMoves,
   down: ReadonlySet<number>,
 ): string | null {
   const { topology } = ring;
@@ -52,7 +52,7 @@ function obstacleOf(
     (gossip.statusOf(actor).facts?.freeMiB ?? Number.POSITIVE_INFINITY) * 2 ** 20 < reserveBytes(0);
   const full = [...receivers].filter(isFull);
   if (full.length > 0) return `free disk space on ${namesOf(full)}`;
-  const leaver = leaverOf(topology, change);
+  const leaver = leavingMemberOf(topology, change);
   if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
     return `${leaver.id} to come back up and deliver its hints: if it is permanently gone, run torc remove again`;
   }

@@ -8,15 +8,15 @@ import type { Member } from '../member.ts';
 import { idOfPage, numberOfPage } from '../store/collections/page-key.ts';
 
 /** Maximum number of differing keys, and of pages, reported per follower. */
-const MAX_NAMED_KEYS = 100;
+const MAX_REPORTED_KEYS = 100;
 
-export interface NamedKey extends Pick<KeyDifference, 'lacking'> {
+export interface DifferingKey extends Pick<KeyDifference, 'lacking'> {
   readonly db: number;
   /** Hex-encoded. */
   readonly key: string;
 }
 
-export interface NamedPage extends Pick<KeyDifference, 'lacking'> {
+export interface DifferingPage extends Pick<KeyDifference, 'lacking'> {
   readonly db: number;
   /** The collection's id, as `actor:stamp`. */
   readonly collection: string;
@@ -28,9 +28,9 @@ export interface FollowerReport {
   readonly verdict: FollowerVerdict['verdict'];
   /** The number of Merkle leaves that differ, and a sample of the differing keys. */
   readonly leaves: number;
-  readonly keys: readonly NamedKey[];
+  readonly keys: readonly DifferingKey[];
   /** A sample of the differing pages of collections. Absent if there are none. */
-  readonly pages?: readonly NamedPage[];
+  readonly pages?: readonly DifferingPage[];
 }
 
 export interface PartitionReport {
@@ -51,22 +51,22 @@ export async function comparePartition(
   const verdicts = await leaders.antiEntropy.check(partition, aim, 'urgent');
   const followers = (verdicts ?? []).map((one): FollowerReport => {
     const { leaves, keys } = one.verdict === 'differs' ? one : { leaves: 0, keys: [] };
-    const pages = keys.filter(isPage).slice(0, MAX_NAMED_KEYS).map(namedPage);
+    const pages = keys.filter(isPage).slice(0, MAX_REPORTED_KEYS).map(differingPageOf);
     return {
       node: node.nameOf(one.follower),
       verdict: one.verdict,
       leaves,
       keys: keys
         .filter((key) => !isPage(key))
-        .slice(0, MAX_NAMED_KEYS)
-        .map(named),
+        .slice(0, MAX_REPORTED_KEYS)
+        .map(differingKeyOf),
       ...(pages.length > 0 && { pages }),
     };
   });
   return { isLeader: verdicts !== undefined, followers };
 }
 
-function named({ key, lacking }: KeyDifference): NamedKey {
+function differingKeyOf({ key, lacking }: KeyDifference): DifferingKey {
   return { db: bucketAt(key, 0), key: hexText(key.subarray(KEY_PREFIX_BYTES)), lacking };
 }
 
@@ -74,8 +74,8 @@ function isPage({ key }: KeyDifference): boolean {
   return isPageBucket(bucketAt(key, 0));
 }
 
-function namedPage({ key, lacking }: KeyDifference): NamedPage {
-  const page = new EngineKey().aimAt(key, 0, key.length);
+function differingPageOf({ key, lacking }: KeyDifference): DifferingPage {
+  const page = new EngineKey().pointAtEncoded(key, 0, key.length);
   const { actor, stamp } = idOfPage(page);
   return { db: databaseOf(page.bucket), collection: `${actor}:${stamp}`, page: numberOfPage(page), lacking };
 }

@@ -1,28 +1,28 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
-import { isInPlace, withLayoutRequests } from '@torc/cluster/moves/layout-steps';
+import { canSwitchInPlace, withLayoutRequests } from '@torc/cluster/moves/layout-steps';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import {
-  closureOf,
+  closedDatabasesOf,
   hasUnshardedClass,
   type Layout,
   layoutOf,
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { GROWING_DATABASE, shardsOnGrowth, withPinnedLayout } from '@torc/cluster/topology/shard-on-growth';
+import { AUTO_SHARDED_DATABASE, shardsOnGrowth, withPinnedLayout } from '@torc/cluster/topology/shard-on-growth';
 import { classOf, type Bucket } from '@torc/cluster/topology/topology';
 import type { DatabaseReport } from '../databases/database-survey.ts';
-import { storedDatabase } from '../databases/stored-databases.ts';
-import type { DatabaseUse } from '../databases/use-record.ts';
+import { storedDatabaseSize } from '../databases/stored-databases.ts';
+import type { DatabaseUsage } from '../databases/usage-record.ts';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
 import type { TorcNode } from '../node.ts';
 import { sleep } from '../time/sleep.ts';
-import { type Refused, refusing } from './change-results.ts';
-import type { GrowthApi } from './growth-api.ts';
-import { LayoutChange, NotEmpty } from './layout-change.ts';
-import { type LayoutChangeStatus, layoutChangesOf, type MemberSpace, requireRoom } from './layout-requests.ts';
+import { type RefusedChange, catchRefusal } from './change-results.ts';
+import type { MembershipApi } from './membership-api.ts';
+import { LayoutChange, DatabaseNotEmpty } from './layout-change.ts';
+import { type LayoutChangeStatus, layoutChangesOf, type MemberSpace, requireDiskSpace } from './layout-requests.ts';
 
 export { LAYOUTS, type Layout } from '@torc/cluster/topology/database-layout';
 export { classIndexOf, indexInClass } from '@torc/cluster/ring/partition-number';
@@ -43,7 +43,7 @@ export interface DatabaseStatus {
   /** The member that leads an unsharded database, if known. Null for a sharded one, which has many leaders. */
   readonly leader: string | null;
   /** How sharding would affect the programs that use the database. Null if it is sharded; absent before release 0.3. */
-  readonly use?: DatabaseUse | null;
+  readonly use?: DatabaseUsage | null;
   /** Present while a change of the layout is unfinished. */
   readonly change?: LayoutChangeStatus;
 }
@@ -62,17 +62,17 @@ export interface LayoutStatus {
 const IN_PLACE_MS = 3000;
 const POLL_MS = 20;
 
-const BUSY: Refused = { refused: 'unavailable', message: 'another layout change is running: try again' };
+const BUSY: RefusedChange = { refused: 'unavailable', message: 'another layout change is running: try again' };
 
 export class DatabaseApi {
   readonly #member: Member;
-  readonly #growth: GrowthApi;
+  readonly #membership: MembershipApi;
   readonly #clock: Clock;
   #isChanging = false;
 
-  constructor(member: Member, growth: GrowthApi, clock: Clock) {
+  constructor(member: Member, growth: MembershipApi, clock: Clock) {
     this.#member = member;
-    this.#growth = growth;
+    this.#membership = growth;
     this.#clock = clock;
   }
 
@@ -94,16 +94,16 @@ export class DatabaseApi {
    * Changes the layout, and resolves to the new list. Empty databases have the layout by then. For the others, the list
    * may show a change that goes on in the background.
    */
-  setLayout(databases: readonly number[], layout: Layout): Promise<DatabaseStatus[] | Refused> {
+  setLayout(databases: readonly number[], layout: Layout): Promise<DatabaseStatus[] | RefusedChange> {
     if (this.#isChanging) return Promise.resolve(BUSY);
     this.#isChanging = true;
-    return refusing(async () => {
+    return catchRefusal(async () => {
       const wasEmpty = await this.#changeIfEmpty(databases, layout);
       if (!wasEmpty) await this.#request(databases, layout);
       await this.#pin(databases);
       const { topology } = this.#member.ring;
-      if (!wasEmpty && layoutRequestsOf(topology).every((one) => isInPlace(topology, one)))
-        await this.#ends(databases, IN_PLACE_MS);
+      if (!wasEmpty && layoutRequestsOf(topology).every((one) => canSwitchInPlace(topology, one)))
+        await this.#waitForChanges(databases, IN_PLACE_MS);
       return this.list();
     }).finally(() => {
       this.#isChanging = false;
@@ -114,18 +114,22 @@ export class DatabaseApi {
    * Changes the layout while the databases serve, whether or not they are empty. Resolves to `pending` if that has not
    * finished after `timeoutMs`. The ring then continues it, even without this node.
    */
-  changeLayout(databases: readonly number[], layout: Layout, timeoutMs: number): Promise<'done' | 'pending' | Refused> {
-    return refusing(async () => {
+  changeLayout(
+    databases: readonly number[],
+    layout: Layout,
+    timeoutMs: number,
+  ): Promise<'done' | 'pending' | RefusedChange> {
+    return catchRefusal(async () => {
       await this.#request(databases, layout);
-      if (!(await this.#ends(databases, timeoutMs))) return 'pending';
+      if (!(await this.#waitForChanges(databases, timeoutMs))) return 'pending';
       if (databases.every((db) => layoutOf(this.#member.ring.topology, db) === layout)) return 'done';
       throw new ChangeRefusal('unavailable', 'the layout change was cancelled by another request');
     });
   }
 
   /** Cancels the changes of databases that still have their old layout, and resolves to the new list. */
-  cancel(databases: readonly number[]): Promise<DatabaseStatus[] | Refused> {
-    return refusing(async () => {
+  cancel(databases: readonly number[]): Promise<DatabaseStatus[] | RefusedChange> {
+    return catchRefusal(async () => {
       const requests = layoutRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
       if (requests.length === 0) throw new ChangeRefusal('unknown', 'none of these databases is changing its layout');
       const former = requests.map(({ db }) => ({ db, layout: layoutOf(this.#member.ring.topology, db) }));
@@ -145,8 +149,8 @@ export class DatabaseApi {
   /** Resolves to false, with the layouts unchanged, if a database has keys or an unfinished change. */
   async #changeIfEmpty(databases: readonly number[], layout: Layout): Promise<boolean> {
     const change = (some: readonly number[]): Promise<void> =>
-      new LayoutChange(this.#member, this.#growth, this.#clock, some, layout).run();
-    const changing = this.#lacking(databases, layout);
+      new LayoutChange(this.#member, this.#membership, this.#clock, some, layout).run();
+    const changing = this.#withOtherLayout(databases, layout);
     const stored = [...(await this.#reports()).values()].flatMap((report) => report.stored);
     if (this.#isPending(databases) || stored.some(({ db, keys }) => keys > 0 && changing.includes(db))) {
       // Reopen the databases that an interrupted change has left closed.
@@ -157,29 +161,30 @@ export class DatabaseApi {
       await change(databases);
       return true;
     } catch (error) {
-      if (error instanceof NotEmpty) return false;
+      if (error instanceof DatabaseNotEmpty) return false;
       throw error;
     }
   }
 
   /** An operator's choice for database 0 replaces the rule that shards it when the ring grows. */
   async #pin(databases: readonly number[]): Promise<void> {
-    const applies = databases.includes(GROWING_DATABASE) && shardsOnGrowth(this.#member.ring.topology);
+    const applies = databases.includes(AUTO_SHARDED_DATABASE) && shardsOnGrowth(this.#member.ring.topology);
     if (applies) await this.#edit(withPinnedLayout);
   }
 
   async #request(databases: readonly number[], layout: Layout): Promise<void> {
     const { layouts, ring } = this.#member;
-    const changing = this.#lacking(databases, layout);
+    const changing = this.#withOtherLayout(databases, layout);
     if (changing.length === 0 && !this.#isPending(databases)) return;
-    if (changing.length > 0 && layouts.absence !== undefined) throw new ChangeRefusal('unavailable', layouts.absence);
-    if (layout === 'unsharded') requireRoom(ring.topology, changing, await this.#spaces());
+    if (changing.length > 0 && layouts.unavailableReason !== undefined)
+      throw new ChangeRefusal('unavailable', layouts.unavailableReason);
+    if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());
     const requests = databases.map((db) => ({ db, layout }));
     await this.#edit((now) => withLayoutRequests(now, requests));
   }
 
   /** Resolves to whether the changes of these databases have ended in time. */
-  async #ends(databases: readonly number[], timeoutMs: number): Promise<boolean> {
+  async #waitForChanges(databases: readonly number[], timeoutMs: number): Promise<boolean> {
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     while (this.#isPending(databases)) {
       if (this.#member.peers.isClosed || this.#clock.monotonicMs() >= deadlineMs) return false;
@@ -188,7 +193,7 @@ export class DatabaseApi {
     return true;
   }
 
-  #lacking(databases: readonly number[], layout: Layout): number[] {
+  #withOtherLayout(databases: readonly number[], layout: Layout): number[] {
     return databases.filter((db) => layoutOf(this.#member.ring.topology, db) !== layout);
   }
 
@@ -197,7 +202,7 @@ export class DatabaseApi {
   }
 
   async #edit(change: TopologyChange): Promise<void> {
-    const refusal = await this.#growth.edit(change);
+    const refusal = await this.#membership.edit(change);
     if (refusal !== undefined) throw new ChangeRefusal(refusal.refused, refusal.message);
   }
 
@@ -207,9 +212,9 @@ export class DatabaseApi {
   }
 
   async #spaces(): Promise<Map<number, MemberSpace>> {
-    const [stocks, reports] = await Promise.all([this.#member.mover.inquiries.takeStock([]), this.#reports()]);
+    const [diskUsages, reports] = await Promise.all([this.#member.mover.queries.queryDiskUsage([]), this.#reports()]);
     return new Map(
-      [...stocks].map(([actor, stock]) => [actor, { ...stock, databases: reports.get(actor)?.stored ?? [] }]),
+      [...diskUsages].map(([actor, usage]) => [actor, { ...usage, databases: reports.get(actor)?.stored ?? [] }]),
     );
   }
 
@@ -220,19 +225,19 @@ export class DatabaseApi {
     const ofClass = classOf(topology, placementClass).placements;
     const placements = layout === 'unsharded' ? ofClass.slice(db, db + 1) : ofClass;
     const holders = placements.flatMap(({ replicas }) => replicas.filter(({ actor }) => reports.has(actor)));
-    const copies = holders.filter(({ rebuilding }) => !rebuilding).length / placements.length;
+    const replicaCount = holders.filter(({ rebuilding }) => !rebuilding).length / placements.length;
     const stored = [...reports.values()].flatMap((report) => report.stored.filter((one) => one.db === db));
-    const perCopy = (figure: 'keys' | 'bytes'): number | null =>
-      copies === 0 ? null : Math.round(stored.reduce((sum, one) => sum + one[figure], 0) / copies);
+    const perReplica = (figure: 'keys' | 'bytes'): number | null =>
+      replicaCount === 0 ? null : Math.round(stored.reduce((sum, one) => sum + one[figure], 0) / replicaCount);
     const partition = layout === 'unsharded' ? router.partitionAt(db, 0) : undefined;
     const leader = partition === undefined ? undefined : router.routes.to(partition);
     return {
       db,
       name,
       layout,
-      isClosed: closureOf(topology)?.databases.includes(db) === true,
-      keys: perCopy('keys'),
-      bytes: perCopy('bytes'),
+      isClosed: closedDatabasesOf(topology)?.databases.includes(db) === true,
+      keys: perReplica('keys'),
+      bytes: perReplica('bytes'),
       leader: leader === undefined ? null : ring.nameOf(leader),
       use: layout === 'unsharded' ? this.#member.node.uses.of(db) : null,
     };
@@ -241,15 +246,15 @@ export class DatabaseApi {
 
 export function layoutStatus({ databases, heat, node, ring: { topology } }: Member): LayoutStatus {
   return {
-    closed: closureOf(topology)?.databases ?? [],
-    unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: storedDatabase(node.engine, db).bytes })),
+    closed: closedDatabasesOf(topology)?.databases ?? [],
+    unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: storedDatabaseSize(node.engine, db).bytes })),
     freeBytes: databases.freeBytes ?? null,
     accesses: heat.survey.databaseAccesses(),
   };
 }
 
 /** The recorded uses of the unsharded databases, as far as this node knows them. */
-export function unshardedUses({ buckets, member, uses }: TorcNode): Map<number, DatabaseUse> {
+export function unshardedDatabaseUsage({ buckets, member, uses }: TorcNode): Map<number, DatabaseUsage> {
   const databases = member === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(member.ring.topology);
   return new Map(databases.map((db) => [db, uses.of(db)]));
 }
@@ -257,7 +262,7 @@ export function unshardedUses({ buckets, member, uses }: TorcNode): Map<number, 
 /** Lists the databases of a standalone node. All are unsharded, because one node runs every command. */
 export function standaloneDatabases({ buckets, engine, uses }: TorcNode): DatabaseStatus[] {
   return buckets.map(({ db, name }) => {
-    const { keys, bytes } = storedDatabase(engine, db);
+    const { keys, bytes } = storedDatabaseSize(engine, db);
     return { db, name, layout: 'unsharded', isClosed: false, keys, bytes, leader: null, use: uses.of(db) };
   });
 }

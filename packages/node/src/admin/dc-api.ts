@@ -1,6 +1,6 @@
 /** Implements `torc dc` (`docs/operating/data-centres.md`). The field names are public: they appear in its JSON. */
 import type { Clock } from '@torc/base/ports/clock';
-import { planChange, replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
+import { planChange, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import {
   DC_REBALANCE,
   type DcChange,
@@ -9,18 +9,18 @@ import {
   startDcChange,
 } from '@torc/cluster/moves/dc-requests';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
-import { type DcOut, dcsOutOf } from '@torc/cluster/topology/out-of-service';
+import { type DcOutOfServiceState, outOfServiceDcs } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
-import { AskedChange, askerOf } from './asked-change.ts';
-import type { GrowthApi } from './growth-api.ts';
-import { type ChangePlan, type ChangeStatus, type Refused, refusing } from './change-results.ts';
+import { ProposedChange, requestOriginOf } from './proposed-change.ts';
+import type { MembershipApi } from './membership-api.ts';
+import { type ChangePlan, type ChangeStatus, type RefusedChange, catchRefusal } from './change-results.ts';
 
 export { DC_ACTIONS, type DcAction } from '@torc/cluster/moves/dc-requests';
 
 export interface DcStatus {
   readonly dc: string;
-  readonly state: 'in service' | DcOut;
+  readonly state: 'in service' | DcOutOfServiceState;
   readonly members: readonly string[];
   readonly down: readonly string[];
   readonly voters: number;
@@ -48,8 +48,8 @@ export interface DcPlan extends ChangePlan {
   readonly replacesVoters: boolean;
 }
 
-interface Look {
-  readonly stocks: ReadonlyMap<string, Stock>;
+interface RingSurvey {
+  readonly diskUsages: ReadonlyMap<string, DiskUsage>;
   readonly sound: ReadonlySet<number>;
   /** The numeric ids of the unreachable members. Set only if new members must be appointed to vote on the topology. */
   readonly gone: readonly number[] | undefined;
@@ -57,19 +57,19 @@ interface Look {
 
 export class DcApi {
   readonly #member: Member;
-  readonly #growth: GrowthApi;
+  readonly #membership: MembershipApi;
   readonly #clock: Clock;
 
-  constructor(member: Member, growth: GrowthApi, clock: Clock) {
+  constructor(member: Member, growth: MembershipApi, clock: Clock) {
     this.#member = member;
-    this.#growth = growth;
+    this.#membership = growth;
     this.#clock = clock;
   }
 
   list(): DcStatus[] {
     const { mover, ring } = this.#member;
     const { classes, members, voters } = ring.topology;
-    const out = dcsOutOf(ring.topology);
+    const out = outOfServiceDcs(ring.topology);
     const holders = classes.flatMap(({ placements }) => placements.flatMap(({ replicas }) => replicas));
     return [...new Set([...members.map(({ dc }) => dc), ...out.keys()])].sort().map((dc) => {
       const inDc = members.filter((member) => member.dc === dc);
@@ -86,43 +86,43 @@ export class DcApi {
   }
 
   /** Computes the effect of a request without applying it. */
-  plan(request: DcRequest): Promise<DcPlan | Refused> {
-    return refusing(async () => this.#planOf(request, await this.#look(request)));
+  plan(request: DcRequest): Promise<DcPlan | RefusedChange> {
+    return catchRefusal(async () => this.#planOf(request, await this.#survey(request)));
   }
 
   /**
    * Applies a change to a data centre's status, and resolves once the new topology is agreed. If fencing the data
    * centre may lose writes, the request is rejected unless `acceptsLoss` is set.
    */
-  apply(request: DcRequest, acceptsLoss = false): Promise<ChangeStatus | Refused> {
-    return refusing(async () => {
+  apply(request: DcRequest, acceptsLoss = false): Promise<ChangeStatus | RefusedChange> {
+    return catchRefusal(async () => {
       const { changes, ring } = this.#member;
-      const look = await this.#look(request);
+      const survey = await this.#survey(request);
       const allowed = (topology: Topology): DcChange =>
-        consented(dcChangeOf(topology, request, look.sound), acceptsLoss);
-      this.#planOf(request, look);
+        requireLossAccepted(dcChangeOf(topology, request, survey.sound), acceptsLoss);
+      this.#planOf(request, survey);
       allowed(ring.topology);
-      if (look.gone !== undefined && !(await changes.recover(look.gone))) {
+      if (survey.gone !== undefined && !(await changes.recover(survey.gone))) {
         throw new ChangeRefusal(
           'unavailable',
           'could not appoint new voters, or the set of reachable members has changed: try again',
         );
       }
-      const asker = askerOf(ring, this.#clock, look.stocks);
-      const replicaBytes = replicaBytesOf(ring.topology, look.stocks);
-      const asked = new AskedChange(ring.topology, asker, { kind: 'rebalance', node: '' });
-      const refusal = await this.#growth.edit(
-        asked.once((now) => startDcChange(allowed(now), request, asker, replicaBytes)),
-        request.action === 'fence' ? asker.silent : [],
+      const origin = requestOriginOf(ring, this.#clock, survey.diskUsages);
+      const replicaBytes = replicaBytesOf(ring.topology, survey.diskUsages);
+      const asked = new ProposedChange(ring.topology, origin, { kind: 'rebalance', node: '' });
+      const refusal = await this.#membership.edit(
+        asked.idempotent((now) => startDcChange(allowed(now), request, origin, replicaBytes)),
+        request.action === 'fence' ? origin.silent : [],
       );
-      return refusal ?? (this.#growth.list().find(({ id }) => id === asked.idIn(ring.topology)) as ChangeStatus);
+      return refusal ?? (this.#membership.list().find(({ id }) => id === asked.idIn(ring.topology)) as ChangeStatus);
     });
   }
 
-  #planOf(request: DcRequest, { gone, sound, stocks }: Look): DcPlan {
+  #planOf(request: DcRequest, { gone, sound, diskUsages }: RingSurvey): DcPlan {
     const last = this.#member.ring.topology;
     const { topology, changed, atRisk, stranded } = dcChangeOf(last, request, sound);
-    const plan = planChange(topology, DC_REBALANCE, stocks);
+    const plan = planChange(topology, DC_REBALANCE, diskUsages);
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
       before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,
@@ -131,21 +131,21 @@ export class DcApi {
     return { ...plan, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
   }
 
-  async #look({ action }: DcRequest): Promise<Look> {
+  async #survey({ action }: DcRequest): Promise<RingSurvey> {
     const { changes, mover, ring } = this.#member;
-    const [voters, stocks] = await Promise.all([changes.plan(), mover.inquiries.takeStock([])]);
+    const [voters, diskUsages] = await Promise.all([changes.plan(), mover.queries.queryDiskUsage([])]);
     if (voters === undefined)
       throw new ChangeRefusal('unavailable', 'the topology keeps changing while it is being read: try again');
     const unsound = [...voters.silent, ...voters.doubtful];
     return {
-      stocks: new Map([...stocks].map(([actor, stock]) => [ring.member(actor)?.id ?? '', stock])),
+      diskUsages: new Map([...diskUsages].map(([actor, usage]) => [ring.member(actor)?.id ?? '', usage])),
       sound: new Set(voters.base.members.map(({ actor }) => actor).filter((actor) => !unsound.includes(actor))),
       gone: action === 'fence' && voters.verdict === 'possible' ? voters.silent : undefined,
     };
   }
 }
 
-function consented(change: DcChange, acceptsLoss: boolean): DcChange {
+function requireLossAccepted(change: DcChange, acceptsLoss: boolean): DcChange {
   if (change.atRisk === 0 || acceptsLoss) return change;
   throw new ChangeRefusal(
     'invalid',

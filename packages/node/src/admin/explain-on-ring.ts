@@ -1,17 +1,17 @@
 /** Explains a key on a ring: its partition and leader, each replica's record, and the result of a read. */
 import { CodecError } from '@torc/base/errors';
-import { positionOf, slotOf } from '@torc/base/position';
+import { ringPositionOf, slotOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { Dot } from '@torc/base/record/dot';
 import type { TorcRecord } from '@torc/base/record/record';
-import { demandOf, isMet } from '@torc/cluster/quorum/demand';
-import { levelText, NAMED_LEVELS, type Level } from '@torc/base/level';
+import { quorumRequirementsOf, isQuorumMet } from '@torc/cluster/quorum/requirements';
+import { levelText, NAMED_LEVELS, type Level } from '@torc/base/consistency-level';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '../peers/fetch-record.ts';
 import type { Member } from '../member.ts';
 import type { KeyLocation } from '../membership/ring-view.ts';
 import { confirmLeader } from '../scan/key-lister.ts';
-import { versionText } from './version-text.ts';
+import { siblingText } from './sibling-text.ts';
 
 /** Returns lines of the form `name: text`, like `explainKey`. */
 export async function explainOnRing(
@@ -24,7 +24,7 @@ export async function explainOnRing(
   const { ring } = member;
   const location = ring.locate(bucket, key);
   if (location === undefined) return [`key: there is no bucket ${bucket}`];
-  const position = positionOf(key, 0, key.length);
+  const position = ringPositionOf(key, 0, key.length);
   const { partition, placement } = location;
   const lines = [
     `key: bucket ${bucket} (${location.bucket.name}), slot ${slotOf(position)}, position 0x${position.toString(16).padStart(8, '0')}`,
@@ -38,7 +38,7 @@ export async function explainOnRing(
   const { leaders, router } = member;
   const led = leaders.partitions.at(bucket, position) ?? 0;
   // If this node has no replica of the partition, it must send a request to find out which node is the leader.
-  if (!leaders.hasCopy(led)) await confirmLeader(member, led, deadlineMs);
+  if (!leaders.hasCompleteReplica(led)) await confirmLeader(member, led, deadlineMs);
   const leader = router.leaderOf(led) ?? router.routes.to(led);
   const term = leaders.leadership?.termOf(led);
   const termText = term === undefined ? '' : `, term ${term.placement}.${term.count}`;
@@ -71,10 +71,10 @@ function ledReadLines(
     .filter(({ counted }) => counted)
     .map(({ actor }) => ({ node: actor, dc: ring.dcOf(actor) }));
   const met = NAMED_LEVELS.filter((named) => {
-    const demand = demandOf(named, replicas, ring.dcOf(ring.actor));
+    const demand = quorumRequirementsOf(named, replicas, ring.dcOf(ring.actor));
     if ('impossible' in demand) return false;
-    if (demand.weak !== undefined) return isMet(demand.weak, agreeing);
-    return agreeing.length >= demand.disks && demand.beyond.every((quorum) => isMet(quorum, agreeing));
+    if (demand.leaderless !== undefined) return isQuorumMet(demand.leaderless, agreeing);
+    return agreeing.length >= demand.disks && demand.beyond.every((quorum) => isQuorumMet(quorum, agreeing));
   });
   const names = agreeing.map((actor) => member.ring.nameOf(actor));
   return [`read: at ${levelText(level)}: ${answered}`, `homes: ${names.join(', ')}`, `met: ${met.join(', ')}`];
@@ -119,7 +119,7 @@ async function heldAt(
 
 function recordText(member: Member, record: TorcRecord | undefined): string {
   if (record === undefined) return 'no record';
-  const versions = record.siblings.map((sibling) => `${dotText(member, sibling.dot)} ${versionText(sibling)}`);
+  const versions = record.siblings.map((sibling) => `${dotText(member, sibling.dot)} ${siblingText(sibling)}`);
   return versions.join('; ');
 }
 

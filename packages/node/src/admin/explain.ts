@@ -3,13 +3,13 @@ import { slotOf } from '@torc/base/position';
 import { DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import { decodeRecord } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
+import { isLive } from '@torc/base/record/visibility';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import type { ReadTrace, TableVerdict } from '@torc/storage/read/read-trace';
 import { RecordView } from '@torc/storage/read/record-view';
-import { versionText } from './version-text.ts';
+import { siblingText } from './sibling-text.ts';
 
 /** Returns lines of the form `name: text`, which are both human-readable and parsable. */
 export function explainKey(engine: Engine, clock: Clock, wallMs: number, key: EngineKey): string[] {
@@ -41,23 +41,23 @@ class Trace implements ReadTrace {
   fromDisk = 0;
   diskBytes = 0;
   diskMs = 0;
-  readonly #said = new Set<string>();
+  readonly #seenLines = new Set<string>();
   readonly #blocks = new Set<string>();
 
   memtable(frozen: number, verdict: string): void {
-    this.#say(`${frozen === 0 ? 'memtable' : `frozen memtable ${frozen}`}: ${verdict}`);
+    this.#addLine(`${frozen === 0 ? 'memtable' : `frozen memtable ${frozen}`}: ${verdict}`);
   }
 
   keptMemtable(verdict: string): void {
-    this.#say(`memtable flushed last: ${verdict}`);
+    this.#addLine(`memtable flushed last: ${verdict}`);
   }
 
   recordCache(verdict: string): void {
-    this.#say(`record cache: ${verdict}`);
+    this.#addLine(`record cache: ${verdict}`);
   }
 
   table(number: number, rank: number, verdict: TableVerdict): void {
-    this.#say(`table ${number} (${rank === 0 ? 'bottom' : `run ${rank}`}): ${verdict}`);
+    this.#addLine(`table ${number} (${rank === 0 ? 'bottom' : `run ${rank}`}): ${verdict}`);
   }
 
   block(table: number, offset: number, bytes: number, source: 'memory' | 'disk', tookMs: number): void {
@@ -71,13 +71,13 @@ class Trace implements ReadTrace {
     this.fromDisk += 1;
     this.diskBytes += bytes;
     this.diskMs += tookMs;
-    this.#say(`block of table ${table} at ${offset}: ${bytes} bytes from the disk in ${us(tookMs)}`);
+    this.#addLine(`block of table ${table} at ${offset}: ${bytes} bytes from the disk in ${us(tookMs)}`);
   }
 
   /** Skips duplicates, because a read that had to wait for the disk repeats its steps. */
-  #say(line: string): void {
-    if (this.#said.has(line)) return;
-    this.#said.add(line);
+  #addLine(line: string): void {
+    if (this.#seenLines.has(line)) return;
+    this.#seenLines.add(line);
     this.lines.push(line);
   }
 }
@@ -86,7 +86,7 @@ function recordLines(record: TorcRecord, wallMs: number, pendingBatch: number): 
   const lines = record.siblings.map((sibling, at) => {
     const expiry = sibling.expiresAtMs === undefined ? '' : `, expires at ${sibling.expiresAtMs} ms`;
     const fate = isLive(sibling, wallMs) ? '' : sibling.tombstone === true ? '' : ' (expired)';
-    return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${versionText(sibling)}${expiry}${fate}`;
+    return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${siblingText(sibling)}${expiry}${fate}`;
   });
   const vector = record.vector.map(({ actor, since, upto }) => `${actor}: ${since}..${upto}`).join(', ');
   lines.push(`clock: ${vector}`);

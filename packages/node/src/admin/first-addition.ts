@@ -2,24 +2,24 @@
  * Validates adding a node to a standalone node before the ring is created, so that a rejection leaves the standalone
  * node unchanged.
  */
-import { planChange, type Stock } from '@torc/cluster/moves/change-plan';
+import { planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { firstTopology } from '../membership/first-topology.ts';
-import { type ChangePlan, type JoiningNode, type Refused, refusing } from './change-results.ts';
+import { type ChangePlan, type JoiningNode, type RefusedChange, catchRefusal } from './change-results.ts';
 
 /** Plans the addition of `joiner` to a hypothetical ring that consists of `founder` only. */
 export function planFirstAddition(
-  founder: NewMember & Stock,
-  joiner: JoiningNode & Pick<Stock, 'freeBytes'>,
-): Promise<ChangePlan | Refused> {
-  return refusing(() => {
+  founder: NewMember & DiskUsage,
+  joiner: JoiningNode & Pick<DiskUsage, 'freeBytes'>,
+): Promise<ChangePlan | RefusedChange> {
+  return catchRefusal(() => {
     const { id, host, rack, dc, weight, storedBytes, freeBytes } = founder;
     const { freeBytes: joinerFreeBytes, ...node } = joiner;
-    const stocks = new Map<string, Stock>([
+    const diskUsages = new Map<string, DiskUsage>([
       [id, { storedBytes, freeBytes }],
       [node.id, { storedBytes: 0, freeBytes: joinerFreeBytes }],
     ]);
     const topology = firstTopology('planned', [{ id, host, rack, dc, weight }]);
-    return Promise.resolve(planChange(topology, { kind: 'add', node }, stocks));
+    return Promise.resolve(planChange(topology, { kind: 'add', node }, diskUsages));
   });
 }

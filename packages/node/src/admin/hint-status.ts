@@ -22,6 +22,6 @@ export function waitingHints({ leaders, ring, router }: Pick<Member, 'leaders' |
     partitions: held.length,
     hints: held.reduce((sum, { count }) => sum + count, 0),
     bytes: held.reduce((sum, { bytes }) => sum + bytes, 0),
-    oldestMs: Math.round(held.reduce((most, { oldestMs }) => Math.max(most, oldestMs), 0)),
+    oldestMs: Math.round(held.reduce((max, { oldestMs }) => Math.max(max, oldestMs), 0)),
   }));
 }

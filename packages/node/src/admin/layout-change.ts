@@ -16,25 +16,25 @@ import type { Clock } from '@torc/base/ports/clock';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
 import {
-  closureOf,
+  closedDatabasesOf,
   type Layout,
   layoutOf,
   unshardedDatabases,
-  withClosure,
+  withClosedDatabases,
   withLayout,
 } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';
-import type { DatabaseReport, NoReport } from '../databases/database-survey.ts';
+import type { DatabaseReport, NoReportReason } from '../databases/database-survey.ts';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
 import { sleep } from '../time/sleep.ts';
-import type { GrowthApi } from './growth-api.ts';
+import type { MembershipApi } from './membership-api.ts';
 
 /** How long one step waits for all members, and the pause between its attempts. */
 const STEP_MS = 5000;
 const RETRY_MS = 50;
 
-const NO_REPORT: Readonly<Record<NoReport, string>> = {
+const NO_REPORT: Readonly<Record<NoReportReason, string>> = {
   unreachable: 'is unreachable, and a layout change needs every member: start it, or remove it from the ring',
   'not-ready': 'is still starting: try again',
   'too-old': 'runs a release without unsharded databases: upgrade every member first',
@@ -49,11 +49,11 @@ const NO_STAGED_COPY: Check = ({ hasStagedCopy }) =>
   hasStagedCopy ? 'is receiving a copy of a partition: run torc converge, and try again' : undefined;
 
 /** Thrown if a database has keys. Nothing was changed. */
-export class NotEmpty extends ChangeRefusal {}
+export class DatabaseNotEmpty extends ChangeRefusal {}
 
 export class LayoutChange {
   readonly #member: Member;
-  readonly #growth: GrowthApi;
+  readonly #membership: MembershipApi;
   readonly #clock: Clock;
   readonly #layout: Layout;
   /** The requested databases that do not have the layout yet. */
@@ -63,9 +63,9 @@ export class LayoutChange {
   /** Whether members may have different layouts: this change has proposed one, or it took over from another change. */
   #mayDisagree = false;
 
-  constructor(member: Member, growth: GrowthApi, clock: Clock, databases: readonly number[], layout: Layout) {
+  constructor(member: Member, growth: MembershipApi, clock: Clock, databases: readonly number[], layout: Layout) {
     this.#member = member;
-    this.#growth = growth;
+    this.#membership = growth;
     this.#clock = clock;
     this.#layout = layout;
     this.#databases = databases.filter((db) => layoutOf(member.ring.topology, db) !== layout);
@@ -75,9 +75,9 @@ export class LayoutChange {
   /** Throws a `ChangeRefusal` if the layout was not changed, or if the databases could not be reopened. */
   async run(): Promise<void> {
     const { ring } = this.#member;
-    if (this.#databases.length === 0 && closureOf(ring.topology) === undefined) return;
+    if (this.#databases.length === 0 && closedDatabasesOf(ring.topology) === undefined) return;
     // Check before closing anything, so that a request that cannot succeed does not interrupt clients.
-    this.#requireEmpty(await this.#survey((report) => NO_STAGED_COPY(report) ?? this.#freeing(report)));
+    this.#requireEmpty(await this.#survey((report) => NO_STAGED_COPY(report) ?? this.#checkPagesFreed(report)));
     await this.#edit((now) => this.#close(now));
     try {
       await this.#switch();
@@ -94,12 +94,15 @@ export class LayoutChange {
   }
 
   #close(now: Topology): Topology | undefined {
-    const earlier = closureOf(now);
+    const earlier = closedDatabasesOf(now);
     if (earlier?.owner === this.#owner) return undefined;
     if (earlier === undefined && this.#databases.length === 0) return undefined;
     this.#mayDisagree ||= earlier !== undefined;
     const databases = [...new Set([...(earlier?.databases ?? []), ...this.#databases])].sort((a, b) => a - b);
-    return withClosure(this.#layout === 'unsharded' ? withUnshardedClass(now) : now, { databases, owner: this.#owner });
+    return withClosedDatabases(this.#layout === 'unsharded' ? withUnshardedClass(now) : now, {
+      databases,
+      owner: this.#owner,
+    });
   }
 
   async #switch(): Promise<void> {
@@ -107,7 +110,7 @@ export class LayoutChange {
     // A hint may be delivered between two members' reports, and so appear in neither. Count the keys only in a second
     // survey, which starts after every member was seen without hints.
     await this.#survey(NO_HINTS);
-    const reports = await this.#survey((report) => NO_HINTS(report) ?? this.#freeing(report));
+    const reports = await this.#survey((report) => NO_HINTS(report) ?? this.#checkPagesFreed(report));
     const { epoch } = this.#member.ring;
     if (!this.#member.node.probe.planted('layout-change-trusts-first-check')) this.#requireEmpty(reports);
     this.#mayDisagree = true;
@@ -131,25 +134,25 @@ export class LayoutChange {
         await this.#survey(NO_STAGED_COPY);
       }
       await this.#edit((now) => {
-        if (closureOf(now) === undefined) return undefined;
+        if (closedDatabasesOf(now) === undefined) return undefined;
         this.#requireOwn(now);
         // A proposal of the new layout that had timed out may have been committed after the survey.
-        if (unshardedDatabases(now).join() === surveyed) return withClosure(now, undefined);
+        if (unshardedDatabases(now).join() === surveyed) return withClosedDatabases(now, undefined);
         throw new ChangeRefusal('unavailable', 'not every member is known to have the new layout');
       });
     } catch (error) {
-      if (!(error instanceof ChangeRefusal) || closureOf(ring.topology)?.owner !== this.#owner) throw error;
+      if (!(error instanceof ChangeRefusal) || closedDatabasesOf(ring.topology)?.owner !== this.#owner) throw error;
       throw new ChangeRefusal(error.code, `${error.message}. The databases stay closed until you repeat this command`);
     }
   }
 
   #requireOwn(now: Topology): void {
-    if (closureOf(now)?.owner === this.#owner) return;
+    if (closedDatabasesOf(now)?.owner === this.#owner) return;
     throw new ChangeRefusal('unavailable', 'another layout change has taken over: check the result with torc db');
   }
 
   /** Checks that a member has freed the pages of the emptied databases. */
-  #freeing({ stored }: DatabaseReport): string | undefined {
+  #checkPagesFreed({ stored }: DatabaseReport): string | undefined {
     const { topology } = this.#member.ring;
     if (topology.members.length === 1) return undefined;
     const changing = this.#changing(topology);
@@ -161,7 +164,7 @@ export class LayoutChange {
     const { topology } = this.#member.ring;
     const stored = reports.flatMap((report) => report.stored);
     const used = this.#changing(topology).find((db) => stored.some((one) => one.db === db && one.keys > 0));
-    if (used !== undefined) throw new NotEmpty('invalid', `database ${used} has keys`);
+    if (used !== undefined) throw new DatabaseNotEmpty('invalid', `database ${used} has keys`);
   }
 
   /** Waits until every member reports that it uses this node's current topology, or a newer one, and passes `check`. */
@@ -169,7 +172,7 @@ export class LayoutChange {
     const { databases, peers, ring } = this.#member;
     const { epoch } = ring;
     const deadlineMs = this.#clock.monotonicMs() + STEP_MS;
-    const problemOf = (report: DatabaseReport | NoReport): string | undefined => {
+    const problemOf = (report: DatabaseReport | NoReportReason): string | undefined => {
       if (typeof report === 'string') return NO_REPORT[report];
       if (report.epoch < epoch) return 'has not received the newest topology yet: try again';
       return check?.(report);
@@ -184,7 +187,7 @@ export class LayoutChange {
   }
 
   async #edit(change: TopologyChange): Promise<void> {
-    const refusal = await this.#growth.edit(change);
+    const refusal = await this.#membership.edit(change);
     if (refusal !== undefined) throw new ChangeRefusal(refusal.refused, refusal.message);
   }
 }

@@ -1,9 +1,9 @@
 /** Checks requests to change the layout of databases with data, and reports the progress of such changes. */
 import { reserveBytes } from '@torc/cluster/moves/change-plan';
-import { currentRequest, nextLayoutStep, progressOf } from '@torc/cluster/moves/layout-steps';
+import { currentLayoutRequest, nextLayoutStep, layoutProgressOf } from '@torc/cluster/moves/layout-steps';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
-import { closureOf, type Layout } from '@torc/cluster/topology/database-layout';
+import { closedDatabasesOf, type Layout } from '@torc/cluster/topology/database-layout';
 import { classOfDatabase, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { classOf, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
@@ -24,19 +24,20 @@ export interface LayoutChangeStatus {
 /** Returns the unfinished changes, by database. */
 export async function layoutChangesOf({ layouts, ring }: Member): Promise<Map<number, LayoutChangeStatus>> {
   const { topology } = ring;
-  const current = currentRequest(topology);
+  const current = currentLayoutRequest(topology);
   if (current === undefined) return new Map();
   const step = nextLayoutStep(topology);
   const obstacle =
-    closureOf(topology) !== undefined
+    closedDatabasesOf(topology) !== undefined
       ? 'an interrupted change has left databases closed: repeat that command'
-      : (layouts.absence ?? (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step)));
+      : (layouts.unavailableReason ??
+        (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step)));
   return new Map(
     layoutRequestsOf(topology).map((request) => [
       request.db,
       {
         layout: request.layout,
-        ...progressOf(topology, request),
+        ...layoutProgressOf(topology, request),
         obstacle: request.db === current.db ? (obstacle ?? null) : `database ${current.db} changes first`,
       },
     ]),
@@ -55,7 +56,7 @@ export interface MemberSpace {
  * Throws a `ChangeRefusal` unless every member would keep its reserve of free space after it has received a whole copy
  * of those databases for whose unsharded partition it is planned. `spaces` is keyed by numeric node id.
  */
-export function requireRoom(
+export function requireDiskSpace(
   topology: Topology,
   databases: readonly number[],
   spaces: ReadonlyMap<number, MemberSpace>,
@@ -69,9 +70,9 @@ export function requireRoom(
     for (const db of databases.filter((one) => homes[one]?.includes(actor))) {
       const { placements } = classOf(topology, classOfDatabase(topology, db));
       if (placements.every(({ replicas }) => replicas.some((replica) => replica.actor === actor))) continue;
-      const copies = placements.reduce((sum, { replicas }) => sum + replicas.length, 0) / placements.length;
+      const replicaCount = placements.reduce((sum, { replicas }) => sum + replicas.length, 0) / placements.length;
       const allBytes = [...spaces.values()].reduce((sum, other) => sum + bytesIn(other, db), 0);
-      neededBytes += Math.max(0, allBytes / copies - bytesIn(space, db));
+      neededBytes += Math.max(0, allBytes / replicaCount - bytesIn(space, db));
     }
     const requiredBytes = neededBytes + reserveBytes(space.storedBytes + neededBytes);
     if (neededBytes === 0 || space.freeBytes >= requiredBytes) continue;

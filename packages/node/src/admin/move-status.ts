@@ -29,7 +29,7 @@ export function moveStatus({
   ring,
   router,
 }: Pick<Member, 'leaders' | 'mover' | 'ring' | 'router'>): MoveStatus {
-  const { homePlan } = mover;
+  const { targetPlacement } = mover;
   const { classes } = ring.topology;
   const [displaced, spares] = [new Map<string, number>(), new Map<string, number>()];
   const count = (counts: Map<string, number>, actor: number): void => {
@@ -39,7 +39,7 @@ export function moveStatus({
   let [underWay, ledAwayFromHome] = [0, 0];
   for (const { name, placements } of classes) {
     const first = leaders.partitions.numberAt(name, 0);
-    for (const [partition, home] of homePlan?.get(name)?.replicas.entries() ?? []) {
+    for (const [partition, home] of targetPlacement?.get(name)?.replicas.entries() ?? []) {
       const replicas = placements[partition]?.replicas ?? [];
       if (replicas.every(({ actor }) => home.includes(actor))) continue;
       if (replicas.length > home.length) underWay += 1;

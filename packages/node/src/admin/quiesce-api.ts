@@ -3,11 +3,11 @@
  * public.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { named } from '@torc/cluster/moves/requests';
-import { quiescedOf, withQuiesced } from '@torc/cluster/topology/out-of-service';
+import { requireMember } from '@torc/cluster/moves/requests';
+import { quiescedMembersOf, withQuiesced } from '@torc/cluster/topology/out-of-service';
 import type { Member } from '../member.ts';
-import type { GrowthApi } from './growth-api.ts';
-import { type Refused, refusing } from './change-results.ts';
+import type { MembershipApi } from './membership-api.ts';
+import { type RefusedChange, catchRefusal } from './change-results.ts';
 import { keepsMajority, surveyReplicasOf } from './replica-survey.ts';
 
 /**
@@ -31,28 +31,30 @@ export interface QuiesceStatus {
 
 export class QuiesceApi {
   readonly #member: Member;
-  readonly #growth: GrowthApi;
+  readonly #membership: MembershipApi;
   readonly #clock: Clock;
 
-  constructor(member: Member, growth: GrowthApi, clock: Clock) {
+  constructor(member: Member, growth: MembershipApi, clock: Clock) {
     this.#member = member;
-    this.#growth = growth;
+    this.#membership = growth;
     this.#clock = clock;
   }
 
   /** Quiesces a member for `forMs` from now. A value of 0 ends quiescing. */
-  async set(name: string, forMs: number): Promise<QuiesceStatus | Refused> {
+  async set(name: string, forMs: number): Promise<QuiesceStatus | RefusedChange> {
     const wallMs = this.#clock.wallMs();
-    const refusal = await this.#growth.edit((now) => withQuiesced(now, named(now, name).actor, wallMs + forMs, wallMs));
+    const refusal = await this.#membership.edit((now) =>
+      withQuiesced(now, requireMember(now, name).actor, wallMs + forMs, wallMs),
+    );
     return refusal ?? this.status(name);
   }
 
   /** Queries the leaders for the member's current state. */
-  status(name: string): Promise<QuiesceStatus | Refused> {
-    return refusing(async () => {
+  status(name: string): Promise<QuiesceStatus | RefusedChange> {
+    return catchRefusal(async () => {
       const { topology } = this.#member.ring;
-      const { actor } = named(topology, name);
-      const quiesced = quiescedOf(topology, this.#clock.wallMs());
+      const { actor } = requireMember(topology, name);
+      const quiesced = quiescedMembersOf(topology, this.#clock.wallMs());
       const held = await surveyReplicasOf(this.#member, actor);
       const leads = held.filter(({ leader }) => leader === actor).length;
       const needed = held.filter(

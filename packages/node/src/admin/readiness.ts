@@ -14,7 +14,7 @@ export function canServe(member: Member): boolean {
   // writes can be stored as hints for later delivery. The exception is when a peer runs an old release with leaderless
   // replication, because such a peer does not support this fallback.
   return everyPartition(member, (partition, replicas) =>
-    canElect(member, replicas) ? router.routes.to(partition) !== undefined : peers.unlike.size === 0,
+    canElect(member, replicas) ? router.routes.to(partition) !== undefined : peers.incompatible.size === 0,
   );
 }
 
@@ -27,7 +27,7 @@ export function isBalanced(member: Member): boolean {
  * Whether the member can serve, is connected to the named members, and has brought those members up to date in every
  * partition that it leads.
  */
-export function hasMet(member: Member, names: readonly string[]): boolean {
+export function isInSyncWith(member: Member, names: readonly string[]): boolean {
   const { leaders, peers, ring } = member;
   const others = ring.topology.members.filter(({ actor, id }) => actor !== ring.actor && names.includes(id));
   const { behind } = leaders.overview;

@@ -22,7 +22,7 @@ export async function surveyReplicasOf({ mover, ring }: Member, actor: number): 
   const surveyed: SurveyedPartition[] = [];
   for (let at = 0; at < held.length; at += PEER_LIMITS.replicas) {
     const batch = held.slice(at, at + PEER_LIMITS.replicas);
-    const surveys = await mover.inquiries.survey(batch);
+    const surveys = await mover.queries.survey(batch);
     const reports = new Map<number, { readonly leader: number; readonly caughtUp: readonly number[] }>();
     for (const [leader, { served }] of surveys) {
       for (const { partition, caughtUp } of served) reports.set(partition, { leader, caughtUp });

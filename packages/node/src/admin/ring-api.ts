@@ -1,29 +1,29 @@
-/** The server's interface to the ring: scans, members and key locations. Commands with keys use `LeaderApi` instead. */
+/** The server's interface to the ring: scans, members and key locations. Commands with keys use `RouterApi` instead. */
 import type { ValueType } from '@torc/base/record/value-type';
 import type { Clock } from '@torc/base/ports/clock';
-import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
-import { quiescedOf } from '@torc/cluster/topology/out-of-service';
+import { levelText, LevelError, parseLevel, type Level } from '@torc/base/consistency-level';
+import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
-import type { ScaledRing } from '../autoscale/scaled-ring.ts';
+import type { ScalableRing } from '../autoscale/scalable-ring.ts';
 import type { Member } from '../member.ts';
-import type { GossipFigures } from '../membership/gossip-host.ts';
+import type { GossipStats } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
-import type { LinkFigures } from '../peers/peers.ts';
+import type { LinkStats } from '../peers/peers.ts';
 import type { Recovery } from '../replication/recovery/recovery.ts';
-import { CopyCounts } from './copy-counts.ts';
+import { ReplicaCounter } from './replica-counter.ts';
 import { DatabaseApi } from './database-api.ts';
 import { DcApi } from './dc-api.ts';
-import { GrowthApi } from './growth-api.ts';
+import { MembershipApi } from './membership-api.ts';
 import type { ChangeStatus } from './change-results.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { QuiesceApi } from './quiesce-api.ts';
-import { canServe, hasMet, isBalanced } from './readiness.ts';
+import { canServe, isInSyncWith, isBalanced } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursor } from '../scan/cursor.ts';
 import type { ScannedKeys } from '../scan/ring-scan.ts';
 import type { RecoveryState } from '../store/recovery-status.ts';
-import type { ComparisonFigures } from '../anti-entropy/anti-entropy.ts';
+import type { ComparisonStats } from '../anti-entropy/anti-entropy.ts';
 import { comparePartition, type PartitionReport } from './compare-partition.ts';
 import { explainOnRing } from './explain-on-ring.ts';
 import {
@@ -36,12 +36,12 @@ import {
 } from './ring-status.ts';
 import { surveyReplicasOf } from './replica-survey.ts';
 import { type RolloutStatus, rolloutStatus } from './rollout.ts';
-import { ScaledMember } from './scaled-member.ts';
-import { slotRanges, type SlotRange, type HeldPositions, heldPositions } from './slot-ranges.ts';
+import { ScalableRingAdapter } from './scalable-ring-adapter.ts';
+import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
 
 export { firstCursor, levelText, LevelError, parseLevel };
-export type { HeldPositions, Level, Rejected, SlotRange, Topology };
+export type { LocalKeyFilter, Level, Rejected, SlotRange, Topology };
 
 /**
  * Maximum time that a new member waits for leadership to move to the preferred replicas before it reports `isJoined`.
@@ -55,22 +55,22 @@ export interface RingApiOptions {
   readonly deadlineMs: number;
 }
 
-export const DEFAULT_RING_API: RingApiOptions = { readLevel: 'quorum', writeLevel: 'quorum', deadlineMs: 3000 };
+export const DEFAULT_RING_API_OPTIONS: RingApiOptions = { readLevel: 'quorum', writeLevel: 'quorum', deadlineMs: 3000 };
 
-export interface RingFigures {
+export interface RingStats {
   readonly members: readonly MemberStatus[];
   readonly recoveryStatus: RecoveryState;
   readonly epoch: number;
   /** Catch-ups of this node's replicas since the start, by outcome. */
   readonly exchanges: ReadonlyMap<string, number>;
   readonly requests: RequestCounts;
-  readonly links: readonly LinkFigures[];
-  readonly gossip: GossipFigures;
+  readonly links: readonly LinkStats[];
+  readonly gossip: GossipStats;
   readonly hints: readonly WaitingHints[];
   /** Tombstones older than this time (ms since 1970) may be purged. 0 means that none may. */
   readonly horizonMs: number;
   readonly leaders: LeaderStatus;
-  readonly comparisons: ComparisonFigures;
+  readonly comparisons: ComparisonStats;
   readonly moves: MoveStatus;
   readonly changes: readonly ChangeStatus[];
 }
@@ -78,30 +78,30 @@ export interface RingFigures {
 export class RingApi {
   readonly options: RingApiOptions;
   readonly topology: TopologyApi;
-  readonly growth: GrowthApi;
+  readonly growth: MembershipApi;
   readonly dcs: DcApi;
   readonly quiesce: QuiesceApi;
   readonly databases: DatabaseApi;
-  readonly scaled: ScaledRing;
-  readonly copies: CopyCounts;
+  readonly scaled: ScalableRing;
+  readonly replicaCounter: ReplicaCounter;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
-  #metMs: number | undefined;
+  #syncedMs: number | undefined;
   /** The members that are quiesced, with their end times. Cached per topology, because it is used on the read path. */
   #quiesced: { readonly topology: Topology; readonly untilMs: ReadonlyMap<number, number> } | undefined;
 
-  constructor(member: Member, clock: Clock, options: RingApiOptions = DEFAULT_RING_API) {
+  constructor(member: Member, clock: Clock, options: RingApiOptions = DEFAULT_RING_API_OPTIONS) {
     this.#member = member;
     this.#clock = clock;
     this.options = options;
     this.topology = new TopologyApi(member);
-    this.growth = new GrowthApi(member, clock);
+    this.growth = new MembershipApi(member, clock);
     this.dcs = new DcApi(member, this.growth, clock);
     this.quiesce = new QuiesceApi(member, this.growth, clock);
     this.databases = new DatabaseApi(member, this.growth, clock);
-    this.scaled = new ScaledMember(member, this.growth, this.databases);
-    this.copies = new CopyCounts(member, clock);
+    this.scaled = new ScalableRingAdapter(member, this.growth, this.databases);
+    this.replicaCounter = new ReplicaCounter(member, clock);
   }
 
   /**
@@ -203,7 +203,7 @@ export class RingApi {
 
   isQuiesced(actor: number): boolean {
     const { topology } = this.#member.ring;
-    if (this.#quiesced?.topology !== topology) this.#quiesced = { topology, untilMs: quiescedOf(topology, 0) };
+    if (this.#quiesced?.topology !== topology) this.#quiesced = { topology, untilMs: quiescedMembersOf(topology, 0) };
     const untilMs = this.#quiesced.untilMs.get(actor);
     return untilMs !== undefined && untilMs > this.#clock.wallMs();
   }
@@ -235,11 +235,11 @@ export class RingApi {
    */
   get isJoined(): boolean {
     const names = this.members.map(({ id }) => id);
-    if (!this.isReady || !hasMet(this.#member, names)) return false;
-    this.#metMs ??= this.monotonicMs();
+    if (!this.isReady || !isInSyncWith(this.#member, names)) return false;
+    this.#syncedMs ??= this.monotonicMs();
     // In a new ring, also wait until each partition is led by its preferred leader, for at most `BALANCE_MS`. Otherwise
     // the first clients would cache a slot map that is about to change.
-    const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#metMs < BALANCE_MS;
+    const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#syncedMs < BALANCE_MS;
     return !isNew || isBalanced(this.#member);
   }
 
@@ -249,7 +249,7 @@ export class RingApi {
    */
   async rolloutStatus(): Promise<RolloutStatus> {
     const held = await surveyReplicasOf(this.#member, this.actor);
-    return rolloutStatus(held, this.actor, quiescedOf(this.#member.ring.topology, this.#clock.wallMs()));
+    return rolloutStatus(held, this.actor, quiescedMembersOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
   /**
@@ -273,7 +273,7 @@ export class RingApi {
   }
 
   /** Returns the figures needed for metrics and logs. This is cheaper than calling `status`. */
-  figures(): RingFigures {
+  figures(): RingStats {
     const { leaders, peers, recoveryStatus, ring, router } = this.#member;
     return {
       members: memberStatuses(this.#member),
@@ -282,7 +282,7 @@ export class RingApi {
       exchanges: leaders.counts.catchUps,
       requests: router.counts,
       hints: waitingHints(this.#member),
-      horizonMs: this.#member.horizon.forgetsBeforeMs,
+      horizonMs: this.#member.horizon.purgesBeforeMs,
       links: peers.links(),
       gossip: this.#member.gossip.figures(),
       leaders: leaderStatus(this.#member),
@@ -308,8 +308,8 @@ export class RingApi {
    * Tests whether this member has a replica of the keys at a ring position (hash). The result is a snapshot, which
    * later topology changes do not affect.
    */
-  get heldPositions(): HeldPositions {
-    return heldPositions(this.#member.ring.topology, this.actor);
+  get localKeyFilter(): LocalKeyFilter {
+    return localKeyFilter(this.#member.ring.topology, this.actor);
   }
 
   #deadlineMs(): number {

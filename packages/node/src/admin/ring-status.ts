@@ -3,7 +3,7 @@
  * replicas, `filling` is rebuilding, `exchanges` are catch-ups, and `standing` is the recovery status.
  */
 import { ELECTION_CAUSES } from '@torc/cluster/replication/election/election-cause';
-import { type DcOut, dcsOutOf, quiescedOf } from '@torc/cluster/topology/out-of-service';
+import { type DcOutOfServiceState, outOfServiceDcs, quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
@@ -25,7 +25,7 @@ export interface MemberStatus {
   /** Present while the member is quiesced: the end time, in ms since 1970. */
   readonly quiescedUntilMs?: number;
   /** Present while the member's data centre is out of service. */
-  readonly dcState?: DcOut;
+  readonly dcState?: DcOutOfServiceState;
   /** The member's state according to gossip. Absent in replies from nodes that run Torc 0.0. */
   readonly gossip?: GossipStatus;
   /**
@@ -124,15 +124,15 @@ export function ringStatus(member: Member): RingStatus {
     standing: recoveryStatus.state,
     partitions: 2 ** partitionBits,
     members: withServiceStates(member, memberStatuses(member)),
-    classes: classes.map(({ name, copies, placements: placed }) => {
+    classes: classes.map(({ name, replicaCount, placements: placed }) => {
       const led = leadersOf(name, placed.length);
       const seats = placed.map((one) => one.replicas.map(({ actor, rebuilding }) => (rebuilding ? -actor : actor)));
-      return { name, copies, seats, ...(led === undefined ? {} : { leaders: led }) };
+      return { name, copies: replicaCount, seats, ...(led === undefined ? {} : { leaders: led }) };
     }),
     exchanges: Object.fromEntries(leaders.counts.catchUps),
     leaders: leaderStatus(member),
     hints: waitingHints(member),
-    horizonMs: member.horizon.forgetsBeforeMs,
+    horizonMs: member.horizon.purgesBeforeMs,
     moves: moveStatus(member),
     databases: layoutStatus(member),
   };
@@ -140,7 +140,7 @@ export function ringStatus(member: Member): RingStatus {
 
 /** Adds to each member whether it is quiesced, and whether its data centre is out of service. */
 function withServiceStates({ node, ring }: Member, members: readonly MemberStatus[]): MemberStatus[] {
-  const [quiesced, dcsOut] = [quiescedOf(ring.topology, node.wallMs()), dcsOutOf(ring.topology)];
+  const [quiesced, dcsOut] = [quiescedMembersOf(ring.topology, node.wallMs()), outOfServiceDcs(ring.topology)];
   return members.map((status) => {
     const [quiescedUntilMs, dcState] = [quiesced.get(status.actor), dcsOut.get(status.dc)];
     return { ...status, ...(quiescedUntilMs !== undefined && { quiescedUntilMs }), ...(dcState && { dcState }) };
@@ -185,7 +185,7 @@ export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 
   }));
 }
 
-export interface Unconverged {
+export interface ConvergenceBacklog {
   /** Followers of this node's partitions that are not caught up, counted once for each partition. */
   readonly behind: number;
   /** Local replicas with no known leader. */
@@ -197,7 +197,7 @@ export interface Unconverged {
  * Counts the replication work that is outstanding on this node: lagging followers, replicas without a leader, and
  * undelivered hints. `torc converge` waits until these counts are zero.
  */
-export function unconvergedOf({ behind, leaderless, hints }: LeaderStatus): Unconverged {
+export function convergenceBacklogOf({ behind, leaderless, hints }: LeaderStatus): ConvergenceBacklog {
   return { behind: Object.values(behind).reduce((sum, count) => sum + count, 0), leaderless, hints };
 }
 

@@ -1,12 +1,12 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
-import { LAYOUT_CHANGES } from '@torc/base/ports/transport';
-import { type ChangePlan, planChange, type Stock } from '@torc/cluster/moves/change-plan';
+import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { type ChangePlan, planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { layoutOf, withLayout } from '@torc/cluster/topology/database-layout';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { GROWING_DATABASE as DB, shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
+import { AUTO_SHARDED_DATABASE as DB, shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { shardingSafety } from '../databases/sharding-safety.ts';
-import { mayBreakPrograms } from '../databases/use-record.ts';
+import { shardingMayBreakClients } from '../databases/usage-record.ts';
 import type { Member } from '../member.ts';
 import type { ChangeRequest } from './change-results.ts';
 
@@ -22,7 +22,7 @@ const SHARDS = `database ${DB} is sharded first, so that it spreads over all nod
 
 /** `added` is the number of members that the ring is about to gain. */
 export async function decideSharding(member: Member, added: number): Promise<ShardingDecision> {
-  if (!outgrowsCopies(member.ring.topology, added)) return NO_SHARDING;
+  if (!exceedsReplicaCount(member.ring.topology, added)) return NO_SHARDING;
   const { warnings } = await shardingSafety(member.node, DB);
   const obstacle = obstacleOf(member);
   if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...warnings] };
@@ -31,44 +31,44 @@ export async function decideSharding(member: Member, added: number): Promise<Sha
 }
 
 /** Whether the addition of another member may shard database 0. */
-export function nextMemberShards(topology: Topology): boolean {
-  return shardsOnGrowth(topology) && outgrowsCopies(topology, 1);
+export function mayShardOnNextJoin(topology: Topology): boolean {
+  return shardsOnGrowth(topology) && exceedsReplicaCount(topology, 1);
 }
 
 /** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
 function obstacleOf({ node, peers, ring }: Member): string | undefined {
   if (!shardsOnGrowth(ring.topology)) return 'its layout is pinned';
-  const old = ring.others.find((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, LAYOUT_CHANGES));
+  const old = ring.others.find((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_LAYOUT_CHANGES));
   if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
-  return mayBreakPrograms(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
+  return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
 }
 
 /** Like `planChange`, for the topology that the decision leads to. */
-export function planAfter(
+export function planWithSharding(
   { shards, notes }: ShardingDecision,
   topology: Topology,
   request: ChangeRequest,
-  stocks: ReadonlyMap<string, Stock>,
+  diskUsages: ReadonlyMap<string, DiskUsage>,
 ): ChangePlan {
   const plan = shards
-    ? planChange(withLayout(topology, [DB], 'sharded'), request, countedAsSharded(stocks))
-    : planChange(topology, request, stocks);
+    ? planChange(withLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
+    : planChange(topology, request, diskUsages);
   return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
 }
 
 /** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
-function outgrowsCopies(topology: Topology, added: number): boolean {
+function exceedsReplicaCount(topology: Topology, added: number): boolean {
   const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
   const isChanging = layoutRequestsOf(topology).some(({ db }) => db === DB);
-  return layoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.copies ?? 0);
+  return layoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0);
 }
 
-function countedAsSharded(stocks: ReadonlyMap<string, Stock>): Map<string, Stock> {
+function countedAsSharded(diskUsages: ReadonlyMap<string, DiskUsage>): Map<string, DiskUsage> {
   return new Map(
-    Array.from(stocks, ([id, stock]) => {
-      const unshardedBytes = new Map(stock.unshardedBytes);
+    Array.from(diskUsages, ([id, usage]) => {
+      const unshardedBytes = new Map(usage.unshardedBytes);
       unshardedBytes.delete(DB);
-      return [id, { ...stock, unshardedBytes }];
+      return [id, { ...usage, unshardedBytes }];
     }),
   );
 }

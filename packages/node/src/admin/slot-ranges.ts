@@ -36,10 +36,10 @@ export function slotRanges(topology: Topology, db: number, isDown: (actor: numbe
   return ranges;
 }
 
-export type HeldPositions = (db: number, position: number) => boolean;
+export type LocalKeyFilter = (db: number, position: number) => boolean;
 
 /** Returns a predicate for the keys of which a member has a replica, including replicas that are still being copied. */
-export function heldPositions(topology: Topology, actor: number): HeldPositions {
+export function localKeyFilter(topology: Topology, actor: number): LocalKeyFilter {
   return (db, position) => {
     const bucket = topology.buckets.find((one) => one.db === db);
     if (bucket === undefined) return false;

@@ -1,6 +1,6 @@
 /** Implements `torc topology`. The field names are public: they appear in its JSON. */
-import type { VotersPlan } from '@torc/cluster/agreement/voters-plan';
-import { isAgreed, memberOf, type Topology } from '@torc/cluster/topology/topology';
+import type { VoterRecoveryPlan } from '@torc/cluster/agreement/voter-recovery';
+import { usesTopologyVoting, memberOf, type Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 
 export interface TopologyHistory {
@@ -22,7 +22,7 @@ export interface TopologyHistory {
 
 export interface VotersReport {
   readonly epoch: number;
-  readonly verdict: VotersPlan['verdict'];
+  readonly verdict: VoterRecoveryPlan['verdict'];
   readonly voters: readonly string[];
   /** The members that cannot vote, because they did not reply (`silent`) or their disk is suspect (`doubtful`). */
   readonly silent: readonly string[];
@@ -44,7 +44,7 @@ export class TopologyApi {
     const { topology } = this.#member.ring;
     const { epoch, voters, history = [] } = topology;
     const changes = history.map((past) => ({ epoch: past.epoch, timeMs: past.wallMs, by: past.by, change: past.text }));
-    return { epoch, voters: namesOf(topology, voters), isAgreed: isAgreed(topology), changes };
+    return { epoch, voters: namesOf(topology, voters), isAgreed: usesTopologyVoting(topology), changes };
   }
 
   /** Queries every member. Resolves to `undefined` if the topology keeps changing during the query. */

@@ -5,14 +5,14 @@
  * logged. Partitions are compared one at a time in the background, each once a day, and on an operator's request.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import type { Comparison } from '@torc/cluster/replication/changes';
+import type { ReplicaComparison } from '@torc/cluster/replication/changes';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import { CatchUpComparer } from './catch-up.ts';
-import { Digests } from './digests.ts';
+import { DigestReader } from './digests.ts';
 import { FollowerTrees } from './follower-trees.ts';
 import { KnownDifferences } from './known-differences.ts';
-import { LeaderTrees, type LeaderTreesParts, type Urgency } from './leader-trees.ts';
+import { LeaderTrees, type LeaderTreesParts, type ComparisonUrgency } from './leader-trees.ts';
 
 /** Duration of one background pass over all partitions. */
 const ROUND_MS = 24 * 3_600_000;
@@ -21,7 +21,7 @@ const ROUND_MS = 24 * 3_600_000;
  * The pause between background replica comparisons in simulation tests. It is short, so that comparisons are running
  * when the simulator injects its various faults.
  */
-const CRUEL_REST_MS = 2000;
+const SIMULATED_PAUSE_MS = 2000;
 
 /** Interval for polling whether a repair has finished. */
 const REPAIR_POLL_MS = 1000;
@@ -44,7 +44,7 @@ export type FollowerVerdict =
       readonly keys: readonly KeyDifference[];
     };
 
-export interface ComparisonFigures extends Readonly<Record<FollowerVerdict['verdict'], number>> {
+export interface ComparisonStats extends Readonly<Record<FollowerVerdict['verdict'], number>> {
   readonly last?: { readonly partition: number; readonly follower: number; readonly leaves: number };
 }
 
@@ -52,7 +52,7 @@ export class AntiEntropy {
   readonly follower: FollowerTrees;
   readonly differences: KnownDifferences;
   /** Counts of comparisons by result since the node started, excluding those made for catch-up. */
-  figures: ComparisonFigures = { equal: 0, differs: 0, unknown: 0 };
+  figures: ComparisonStats = { equal: 0, differs: 0, unknown: 0 };
   /** Partitions that are to be compared and repaired as soon as possible. */
   readonly #due = new Set<number>();
   /**
@@ -61,7 +61,7 @@ export class AntiEntropy {
    */
   readonly #confirmations = new Map<number, Timer>();
   readonly #parts: AntiEntropyParts;
-  readonly #digests: Digests;
+  readonly #digests: DigestReader;
   readonly #trees: LeaderTrees;
   readonly #catchUp: CatchUpComparer;
   /**
@@ -75,7 +75,7 @@ export class AntiEntropy {
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts;
-    this.#digests = new Digests(parts.node);
+    this.#digests = new DigestReader(parts.node);
     this.differences = new KnownDifferences(parts.node.identity.actor, () => parts.partitions());
     this.follower = new FollowerTrees(parts, this.#digests, (partition) => this.differences.forget(partition));
     this.#trees = new LeaderTrees(parts, this.#digests);
@@ -95,16 +95,20 @@ export class AntiEntropy {
     const partition = all[this.#step % all.length]?.partition;
     if (partition === undefined || this.#isClosed) return;
     const step = (): Promise<void> => this.check(partition, 'repair', 'background').then(() => this.begin());
-    const restMs = this.#comparesOften ? CRUEL_REST_MS : ROUND_MS / all.length;
-    this.#timer = clock.setTimer(restMs, () => void runAside(clock, step()));
+    const restMs = this.#comparesOften ? SIMULATED_PAUSE_MS : ROUND_MS / all.length;
+    this.#timer = clock.setTimer(restMs, () => void runInBackground(clock, step()));
   }
 
-  compare(partition: number, follower: number): Comparison {
+  compare(partition: number, follower: number): ReplicaComparison {
     return this.#catchUp.compare(partition, follower);
   }
 
   /** Compares a partition with all its followers. Resolves to `undefined` if this node is not its leader. */
-  async check(partition: number, aim: 'verify' | 'repair', urgency: Urgency): Promise<FollowerVerdict[] | undefined> {
+  async check(
+    partition: number,
+    aim: 'verify' | 'repair',
+    urgency: ComparisonUrgency,
+  ): Promise<FollowerVerdict[] | undefined> {
     // Let the caller finish first. A comparison commits the storage engine's open write batch, which must not happen in
     // the middle of the command that called this method.
     await Promise.resolve();
@@ -116,7 +120,9 @@ export class AntiEntropy {
       .filter((one) => one !== actor);
     if (followers.length === 0) return [];
     const found = await this.#trees.leaves(partition, followers, urgency);
-    const verdicts = await Promise.all(followers.map((follower, at) => this.#judge(partition, follower, found[at])));
+    const verdicts = await Promise.all(
+      followers.map((follower, at) => this.#recordVerdict(partition, follower, found[at])),
+    );
     // Repair only one follower at a time, so that the other replicas still form a majority. Other followers that differ
     // are repaired after the next comparison.
     const first = verdicts.find(({ verdict }) => verdict === 'differs');
@@ -143,7 +149,7 @@ export class AntiEntropy {
       if (this.#parts.leadership()?.canRun(partition) === true) this.#due.add(partition);
     }
     const { size } = this.#due;
-    if (!isRunning) void runAside(this.#parts.node.ports.clock, this.#repairDue());
+    if (!isRunning) void runInBackground(this.#parts.node.ports.clock, this.#repairDue());
     return size;
   }
 
@@ -169,7 +175,7 @@ export class AntiEntropy {
         leadership?.canRun(partition) === true &&
         leadership.maintenance.caughtUpFollowers(partition).includes(follower)
       )
-        void runAside(clock, this.check(partition, 'verify', 'background'));
+        void runInBackground(clock, this.check(partition, 'verify', 'background'));
       else this.#confirmRepair(partition, follower);
     };
     this.#confirmations.get(partition)?.cancel();
@@ -183,7 +189,11 @@ export class AntiEntropy {
     }
   }
 
-  async #judge(partition: number, follower: number, leaves: readonly number[] | undefined): Promise<FollowerVerdict> {
+  async #recordVerdict(
+    partition: number,
+    follower: number,
+    leaves: readonly number[] | undefined,
+  ): Promise<FollowerVerdict> {
     const verdict = leaves === undefined ? 'unknown' : leaves.length === 0 ? 'equal' : 'differs';
     this.figures = { ...this.figures, [verdict]: this.figures[verdict] + 1 };
     this.#parts.node.ports.probe.reached(`trees: ${verdict}`);

@@ -3,8 +3,8 @@
  * down for so long that the leader no longer has the list of changes that it missed. Comparisons are queued per
  * follower, and a few run at a time.
  */
-import type { Comparison } from '@torc/cluster/replication/changes';
-import { ALL_DIFFERS } from '@torc/cluster/replication/protocol-context';
+import type { ReplicaComparison } from '@torc/cluster/replication/changes';
+import { ALL_RANGES_DIFFER } from '@torc/cluster/replication/protocol-context';
 import { FollowerQueues } from '../pacing/follower-queues.ts';
 import type { LeaderTrees, LeaderTreesParts } from './leader-trees.ts';
 
@@ -35,9 +35,9 @@ export class CatchUpComparer {
    * replication protocol calls this method in the middle of its own work, so the method must not read records or commit
    * a log batch before it returns.
    */
-  compare(partition: number, follower: number): Comparison {
-    if (!this.#parts.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_DIFFERS;
-    const comparison: { differing: Comparison['differing'] } = { differing: undefined };
+  compare(partition: number, follower: number): ReplicaComparison {
+    if (!this.#parts.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_RANGES_DIFFER;
+    const comparison: { differing: ReplicaComparison['differing'] } = { differing: undefined };
     this.#queues.add(follower, partition, async () => {
       const ranges = await this.#trees.rangesToCopy(partition, follower);
       comparison.differing = ranges ?? 'all';
@@ -49,7 +49,7 @@ export class CatchUpComparer {
 
   #isSmall(partition: number): boolean {
     const { engine, ports } = this.#parts.node;
-    const sizeBytes = engine.parts.shelf.liveBytes + engine.parts.memtables.usedBytes;
+    const sizeBytes = engine.parts.versionSet.liveBytes + engine.parts.memtables.usedBytes;
     const { bits } = this.#parts.partitions().shareOf(partition);
     return sizeBytes < SMALL_BYTES * 2 ** bits && !ports.probe.cruel('trees-for-small-copies');
   }

@@ -8,7 +8,7 @@
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
 import { type Digest, type DigestKey, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
-import { isForgettable } from '@torc/storage/compaction/forget-rule';
+import { isPurgeable } from '@torc/storage/compaction/purge-rule';
 import type { Cursor } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
@@ -16,7 +16,7 @@ import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node-parts.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
 import type { WorkKind } from '../pacing/shares.ts';
-import { hullOf, isBelow } from '../store/ranges.ts';
+import { enclosingRangeOf, isBelow } from '../store/ranges.ts';
 import { isAbsent } from '../store/absent-record.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
@@ -34,13 +34,13 @@ const LISTED_BYTES = 1024 * 1024;
 const MAX_BOUND_BYTES = 256;
 
 /** Consecutive key ranges. Range n runs from `bounds[n]` up to `bounds[n + 1]`. */
-export interface Division {
+export interface KeyRangeDigests {
   readonly bounds: readonly Uint8Array[];
   readonly digests: readonly Digest[];
 }
 
 /** The parameters of a Merkle tree comparison. The leader and the follower must use the same ones. */
-export interface Reading extends DigestKey {
+export interface DigestOptions extends DigestKey {
   /** Tombstones below this timestamp are ignored, because each replica purges them on its own compaction schedule. */
   readonly horizon: number;
   readonly isCaughtUp: boolean;
@@ -50,7 +50,7 @@ export interface Reading extends DigestKey {
 /** Called with each record and its digest. Returns false to stop the iteration. */
 type Visit = (walk: RecordWalk, digest: Digest) => boolean;
 
-export class Digests {
+export class DigestReader {
   readonly #node: NodeParts;
   readonly #ignoresRecords: boolean;
   #isClosed = false;
@@ -60,19 +60,23 @@ export class Digests {
     this.#ignoresRecords = node.ports.probe.planted('tree-of-keys-only');
   }
 
-  async tree(ranges: readonly KeyRange[], partitionBits: number, reading: Reading): Promise<MerkleTree | undefined> {
+  async tree(
+    ranges: readonly KeyRange[],
+    partitionBits: number,
+    options: DigestOptions,
+  ): Promise<MerkleTree | undefined> {
     const tree = new MerkleTree(partitionBits);
-    const isRead = await this.#read(ranges, reading, ({ cursor, key }, digest) => {
+    const isRead = await this.#read(ranges, options, ({ cursor, key }, digest) => {
       tree.add(key.bucket, key.position, digest, sizeAt(cursor));
       return true;
     });
     return isRead ? tree : undefined;
   }
 
-  async keys(ranges: readonly KeyRange[], reading: Reading): Promise<KeyDigests | undefined> {
+  async keys(ranges: readonly KeyRange[], options: DigestOptions): Promise<KeyDigests | undefined> {
     const digests: KeyDigest[] = [];
     let [sizeBytes, isCut] = [0, false];
-    const isRead = await this.#read(ranges, reading, ({ cursor: { keyBytes, keyStart, keyEnd } }, digest) => {
+    const isRead = await this.#read(ranges, options, ({ cursor: { keyBytes, keyStart, keyEnd } }, digest) => {
       isCut = digests.length === PEER_LIMITS.pageEntries || sizeBytes >= LISTED_BYTES;
       if (!isCut) digests.push({ key: keyBytes.slice(keyStart, keyEnd), ...digest });
       sizeBytes += keyEnd - keyStart;
@@ -85,11 +89,16 @@ export class Digests {
    * Divides the keys from `from` to `to` into ranges with about `rangeBytes` of records. If one message cannot name
    * them all, the last bound is below `to`.
    */
-  async divide(from: Uint8Array, to: Uint8Array, rangeBytes: number, reading: Reading): Promise<Division | undefined> {
+  async divide(
+    from: Uint8Array,
+    to: Uint8Array,
+    rangeBytes: number,
+    options: DigestOptions,
+  ): Promise<KeyRangeDigests | undefined> {
     const bounds = [from];
     const digests = [new DigestSum()];
     let sizeBytes = 0;
-    const isRead = await this.#read([{ from, to }], reading, ({ cursor }, digest) => {
+    const isRead = await this.#read([{ from, to }], options, ({ cursor }, digest) => {
       if (sizeBytes >= rangeBytes && cursor.keyEnd - cursor.keyStart <= MAX_BOUND_BYTES) {
         const boundCount = bounds.push(new Uint8Array(cursor.keyBytes.subarray(cursor.keyStart, cursor.keyEnd)));
         if (boundCount === PEER_LIMITS.pageEntries) return false;
@@ -105,11 +114,11 @@ export class Digests {
   }
 
   /** Returns the digest of each range between two neighbours in `bounds`, which must be at least two ascending keys. */
-  async between(bounds: readonly Uint8Array[], reading: Reading): Promise<Digest[] | undefined> {
+  async between(bounds: readonly Uint8Array[], options: DigestOptions): Promise<Digest[] | undefined> {
     const digests = bounds.slice(1).map(() => new DigestSum());
     const range = { from: bounds[0] as Uint8Array, to: bounds.at(-1) as Uint8Array };
     let at = 0;
-    const isRead = await this.#read([range], reading, ({ cursor }, digest) => {
+    const isRead = await this.#read([range], options, ({ cursor }, digest) => {
       while (!isBelow(cursor, bounds[at + 1])) at += 1;
       digests[at]?.add(digest);
       return true;
@@ -121,11 +130,11 @@ export class Digests {
     this.#isClosed = true;
   }
 
-  async #read(ranges: readonly KeyRange[], reading: Reading, visit: Visit): Promise<boolean> {
+  async #read(ranges: readonly KeyRange[], options: DigestOptions, visit: Visit): Promise<boolean> {
     if (this.#isClosed) return false;
     const snapshot = this.#node.engine.snapshots.take();
     try {
-      return await this.#walk(snapshot, ranges, reading, visit);
+      return await this.#walk(snapshot, ranges, options, visit);
     } catch (error) {
       // Return false if the records cannot be read. A damaged block needs no handling here: the engine has already
       // reported it, and the replica will be rebuilt.
@@ -136,21 +145,21 @@ export class Digests {
     }
   }
 
-  async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], reading: Reading, visit: Visit): Promise<boolean> {
+  async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], options: DigestOptions, visit: Visit): Promise<boolean> {
     const { engine, pacer, ports } = this.#node;
-    const kind = kindOf(reading);
-    const rule = { horizon: reading.horizon - 1, wallMs: 0 };
+    const kind = kindOf(options);
+    const rule = { horizon: options.horizon - 1, wallMs: 0 };
     await pacer.slice(kind);
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
     if (this.#isClosed) return false;
-    const walk = new RecordWalk(engine, snapshot, hullOf(ranges), engine.parts.blocks.passing);
+    const walk = new RecordWalk(engine, snapshot, enclosingRangeOf(ranges), engine.parts.blocks.uncached);
     let more = await walk.begin();
     for (const { from, to } of ranges) {
       if (more && isBelow(walk.cursor, from)) more = await walk.seek(from);
       for (; more && isBelow(walk.cursor, to); more = walk.nextNow() ?? (await walk.next())) {
         const { recordBytes, recordStart, recordEnd } = walk.cursor;
-        const isNone = isAbsent(recordBytes, recordStart) || isForgettable(recordBytes, recordStart, recordEnd, rule);
-        if (!isNone && !visit(walk, this.#digestAt(walk, reading))) return true;
+        const isNone = isAbsent(recordBytes, recordStart) || isPurgeable(recordBytes, recordStart, recordEnd, rule);
+        if (!isNone && !visit(walk, this.#digestAt(walk, options))) return true;
         sizeBytes += STEP_BYTES + recordEnd - recordStart;
         if (sizeBytes < LOOK_BYTES) continue;
         sizeBytes = 0;
@@ -190,7 +199,7 @@ function sizeAt({ keyStart, keyEnd, recordStart, recordEnd }: Cursor): number {
   return keyEnd - keyStart + recordEnd - recordStart;
 }
 
-function kindOf({ isCaughtUp, isUrgent }: Reading): WorkKind {
+function kindOf({ isCaughtUp, isUrgent }: DigestOptions): WorkKind {
   if (!isCaughtUp) return 'catch-up';
   return isUrgent ? 'repair' : 'daily-repair';
 }

@@ -6,9 +6,9 @@
  * than the leader. That is safe during a catch-up, which sends it every later change anyway.
  */
 import { compareKeys, type KeyRange } from '@torc/storage/key';
-import type { TreeSubject } from '@torc/wire/peer/tree-messages';
-import type { NoReply, PeerReply } from '../peers/peer-request.ts';
-import type { Digests } from './digests.ts';
+import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
+import type { NoReplyReason, PeerReply } from '../peers/peer-request.ts';
+import type { DigestReader } from './digests.ts';
 
 export interface LeafSizes {
   /** A differing leaf with more bytes of keys and records is compared again. */
@@ -22,15 +22,15 @@ export const LEAF_SIZES: LeafSizes = { largeBytes: 1024 * 1024, rangeBytes: 64 *
 export const TINY_LEAF_SIZES: LeafSizes = { largeBytes: 256, rangeBytes: 100 };
 
 export interface LeafComparison {
-  readonly digests: Digests;
-  readonly subject: TreeSubject;
+  readonly digests: DigestReader;
+  readonly subject: MerkleTreeScope;
   readonly rangeBytes: number;
   /** Requests the follower's digests of the ranges between these keys. */
-  ask(bounds: readonly Uint8Array[]): Promise<PeerReply | NoReply>;
+  ask(bounds: readonly Uint8Array[]): Promise<PeerReply | NoReplyReason>;
 }
 
 /** Returns the differing parts of a leaf in key order, or `undefined` if it could not be compared. */
-export async function differingParts(leaf: KeyRange, comparison: LeafComparison): Promise<KeyRange[] | undefined> {
+export async function differingRangesOf(leaf: KeyRange, comparison: LeafComparison): Promise<KeyRange[] | undefined> {
   const { digests, subject, rangeBytes } = comparison;
   const to = leaf.to as Uint8Array;
   const parts: KeyRange[] = [];

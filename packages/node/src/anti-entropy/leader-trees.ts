@@ -6,18 +6,18 @@
  * synchronous step. It commits the pending write batch, which sends that batch to the follower. It takes its snapshot.
  * It then sends the comparison request, which arrives after the batch.
  */
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { compareTerms } from '@torc/cluster/replication/term';
-import { Descent } from '@torc/cluster/merkle/descent';
+import { MerkleDescent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
 import type { MerkleTree } from '@torc/cluster/merkle/tree';
 import { compareKeys, type KeyRange } from '@torc/storage/key';
-import type { TreeSubject } from '@torc/wire/peer/tree-messages';
-import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
-import type { Needs } from '../shared-parts.ts';
-import type { Digests } from './digests.ts';
-import { differingParts, LEAF_SIZES, type LeafSizes, TINY_LEAF_SIZES } from './large-leaves.ts';
-import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
+import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
+import type { RequestBody, NoReplyReason, PeerReply } from '../peers/peer-request.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import type { DigestReader } from './digests.ts';
+import { differingRangesOf, LEAF_SIZES, type LeafSizes, TINY_LEAF_SIZES } from './large-leaves.ts';
+import { rangesOfLeaves, type ReplicaParts } from './replica-parts.ts';
 
 /**
  * Timeout for a follower to read and hash a whole partition. It need not detect a failed follower, because an
@@ -29,16 +29,16 @@ const OPEN_MS = 10_000;
 /** Maximum number of mismatched Merkle tree leaves for which the individual differing keys are listed. */
 const NAMED_LEAVES = 64;
 
-export type LeaderTreesParts = ReplicaParts & Needs<'node' | 'peers' | 'random'>;
+export type LeaderTreesParts = ReplicaParts & Dependencies<'node' | 'peers' | 'random'>;
 
 /** A comparison is `urgent` if an operator is waiting for it. */
-export type Urgency = 'urgent' | 'background';
+export type ComparisonUrgency = 'urgent' | 'background';
 
 /**
  * Why two replicas are compared. `copy` finds the data to send to a follower that is being rebuilt. `urgent` and
  * `background` verify a follower that is up to date.
  */
-type Purpose = 'copy' | Urgency;
+type Purpose = 'copy' | ComparisonUrgency;
 
 interface Compared {
   readonly tree: MerkleTree | undefined;
@@ -47,11 +47,11 @@ interface Compared {
 
 export class LeaderTrees {
   readonly #parts: LeaderTreesParts;
-  readonly #digests: Digests;
+  readonly #digests: DigestReader;
   readonly #asksLate: boolean;
   readonly #leafSizes: LeafSizes;
 
-  constructor(parts: LeaderTreesParts, digests: Digests) {
+  constructor(parts: LeaderTreesParts, digests: DigestReader) {
     this.#parts = parts;
     this.#digests = digests;
     this.#asksLate = parts.node.ports.probe.planted('trees-at-different-positions');
@@ -59,7 +59,11 @@ export class LeaderTrees {
   }
 
   /** Returns the differing leaves of each follower, or `undefined` for a follower that could not be compared. */
-  async leaves(partition: number, followers: readonly number[], urgency: Urgency): Promise<(number[] | undefined)[]> {
+  async leaves(
+    partition: number,
+    followers: readonly number[],
+    urgency: ComparisonUrgency,
+  ): Promise<(number[] | undefined)[]> {
     const subject = this.#subjectNow(partition, urgency);
     return subject === undefined ? followers.map(() => undefined) : (await this.#compare(subject, followers)).leaves;
   }
@@ -73,25 +77,25 @@ export class LeaderTrees {
     if (tree === undefined || leaves === undefined) return undefined;
     const partitions = this.#parts.partitions();
     const { largeBytes, rangeBytes } = this.#leafSizes;
-    const canDivide = this.#parts.peers.hasFeature(follower, COLLECTIONS);
+    const canDivide = this.#parts.peers.hasFeature(follower, FEATURE_COLLECTIONS);
     const whole = new Set(leaves);
     const parts: KeyRange[][] = [];
-    const ask = (bounds: readonly Uint8Array[]): Promise<PeerReply | NoReply> =>
+    const ask = (bounds: readonly Uint8Array[]): Promise<PeerReply | NoReplyReason> =>
       this.#begin(follower, { kind: 'digest-ranges', ...subject, bounds });
     for (const leaf of leaves.filter((one) => canDivide && tree.bytesIn(one) > largeBytes)) {
-      const [range] = rangesBelow([leaf], partitions, partition) as [KeyRange];
-      const differing = await differingParts(range, { digests: this.#digests, subject, rangeBytes, ask });
+      const [range] = rangesOfLeaves([leaf], partitions, partition) as [KeyRange];
+      const differing = await differingRangesOf(range, { digests: this.#digests, subject, rangeBytes, ask });
       if (differing === undefined) break;
       this.#parts.node.ports.probe.reached('trees: a large leaf is compared by ranges');
       whole.delete(leaf);
       parts.push(differing);
     }
-    return [...rangesBelow([...whole], partitions, partition), ...parts.flat()].sort((a, b) =>
+    return [...rangesOfLeaves([...whole], partitions, partition), ...parts.flat()].sort((a, b) =>
       compareKeys(a.from, b.from),
     );
   }
 
-  async #compare(subject: TreeSubject, followers: readonly number[]): Promise<Compared> {
+  async #compare(subject: MerkleTreeScope, followers: readonly number[]): Promise<Compared> {
     const { partition } = subject;
     const partitions = this.#parts.partitions();
     const own = this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, subject);
@@ -113,7 +117,7 @@ export class LeaderTrees {
     if (subject === undefined) return undefined;
     const leaves = all.slice(0, NAMED_LEAVES);
     const [own, reply] = await Promise.all([
-      this.#digests.keys(rangesBelow(leaves, this.#parts.partitions(), partition), subject),
+      this.#digests.keys(rangesOfLeaves(leaves, this.#parts.partitions(), partition), subject),
       this.#begin(follower, { kind: 'digest-keys', ...subject, leaves }),
     ]);
     if (own === undefined || typeof reply === 'string' || reply.kind !== 'key-digests') return undefined;
@@ -124,13 +128,13 @@ export class LeaderTrees {
    * Commits the pending log batch, then returns the parameters for a Merkle tree comparison of the partition. Returns
    * `undefined` if this node is not the partition's leader.
    */
-  #subjectNow(partition: number, purpose: Purpose): TreeSubject | undefined {
+  #subjectNow(partition: number, purpose: Purpose): MerkleTreeScope | undefined {
     const { node, random } = this.#parts;
     if (this.#parts.leadership() === undefined) return undefined;
     node.engine.commitNow();
     const leadership = this.#parts.leadership();
     const term = leadership?.termOf(partition);
-    if (term?.node !== node.identity.actor || this.#parts.isUnsteady(partition)) return undefined;
+    if (term?.node !== node.identity.actor || this.#parts.mayLoseRecords(partition)) return undefined;
     const isCaughtUp = purpose !== 'copy';
     // Choose the timestamp below which tombstones are left out of the comparison. For a replica that is being rebuilt,
     // all tombstones are compared. For a caught-up follower, tombstones old enough to purge are left out, because the
@@ -140,7 +144,7 @@ export class LeaderTrees {
     return { partition, term, isCaughtUp, isUrgent, horizon, key0: random.uint32(), key1: random.uint32() };
   }
 
-  #begin(follower: number, ask: Ask & TreeSubject): Promise<PeerReply | NoReply> {
+  #begin(follower: number, ask: RequestBody & MerkleTreeScope): Promise<PeerReply | NoReplyReason> {
     const isCaughtUp =
       this.#parts.leadership()?.maintenance.caughtUpFollowers(ask.partition).includes(follower) === true;
     return isCaughtUp === ask.isCaughtUp ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
@@ -148,14 +152,14 @@ export class LeaderTrees {
 
   async #descend(
     follower: number,
-    { key0, partition, term }: TreeSubject,
+    { key0, partition, term }: MerkleTreeScope,
     tree: MerkleTree,
-    root: PeerReply | NoReply,
+    root: PeerReply | NoReplyReason,
   ): Promise<number[] | undefined> {
-    const descent = new Descent(tree);
+    const descent = new MerkleDescent(tree);
     for (let reply = root; typeof reply !== 'string' && reply.kind === 'tree-nodes'; ) {
-      descent.answer(reply.nodes);
-      const nodes = descent.question;
+      descent.receiveChildren(reply.nodes);
+      const nodes = descent.nodesToExpand;
       if (nodes.length > 0) {
         reply = await this.#ask(follower, { kind: 'open-tree', key0, nodes }, OPEN_MS);
         continue;
@@ -166,7 +170,7 @@ export class LeaderTrees {
     return undefined;
   }
 
-  #ask(follower: number, ask: Ask, withinMs: number): Promise<PeerReply | NoReply> {
+  #ask(follower: number, ask: RequestBody, withinMs: number): Promise<PeerReply | NoReplyReason> {
     return this.#parts.peers.ask(follower, ask, this.#parts.node.ports.clock.monotonicMs() + withinMs);
   }
 }

@@ -1,6 +1,6 @@
 /** The dependencies that the leader and the follower both need to compare their replicas by Merkle tree. */
 import type { Leadership } from '@torc/cluster/leadership';
-import { arcsOf } from '@torc/cluster/merkle/tree';
+import { hashRangesOf } from '@torc/cluster/merkle/tree';
 import type { KeyRange } from '@torc/storage/key';
 import { positionRange } from '../store/ranges.ts';
 
@@ -24,11 +24,11 @@ export interface ReplicaParts {
    * Whether local records of the partition may disappear without the leader's involvement, because they are damaged or
    * the replica is being dropped.
    */
-  isUnsteady(partition: number): boolean;
+  mayLoseRecords(partition: number): boolean;
 }
 
 /** The key ranges covered by the given leaves of a partition's Merkle tree. */
-export function rangesBelow(leaves: readonly number[], partitions: Partitions, partition: number): KeyRange[] {
+export function rangesOfLeaves(leaves: readonly number[], partitions: Partitions, partition: number): KeyRange[] {
   const { bits, index } = partitions.shareOf(partition);
-  return arcsOf(leaves, bits, index).map(({ bucket, first, last }) => positionRange(bucket, first, last));
+  return hashRangesOf(leaves, bits, index).map(({ bucket, first, last }) => positionRange(bucket, first, last));
 }

@@ -8,24 +8,30 @@
  *    left one node running outside the ring, and the new autoscaler stops that node.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { decide, type Decision, firstMemory, type Memory, type Observation } from '@torc/cluster/autoscale/decide';
+import {
+  decide,
+  type ScalingDecision,
+  initialAutoscalerState,
+  type AutoscalerState,
+  type Observation,
+} from '@torc/cluster/autoscale/decide';
 import type { Policy } from '@torc/cluster/autoscale/policy';
-import { runAside } from '@torc/storage/run-aside';
-import { nextNode, providedAmong, type ProvidedNode, type Provider, ProviderError } from './provider.ts';
-import type { ScaledRing, Sight } from './scaled-ring.ts';
+import { runInBackground } from '@torc/storage/background-errors';
+import { nextManagedNode, managedNodesAmong, type ManagedNode, type NodeProvider, ProviderError } from './provider.ts';
+import type { ScalableRing, RingSnapshot } from './scalable-ring.ts';
 
 export { signalText } from '@torc/cluster/autoscale/decide';
-export { DEFAULT_POLICY, type Direction, type Signal, SIGNALS } from '@torc/cluster/autoscale/policy';
-export { decide, firstMemory, type Observation, type Policy };
+export { DEFAULT_POLICY, type ScalingRule, type Signal, SIGNALS } from '@torc/cluster/autoscale/policy';
+export { decide, initialAutoscalerState, type Observation, type Policy };
 
-const TAKE_OVER = { looks: 3, leastMs: 5000 };
+const TAKE_OVER = { intervals: 3, minMs: 5000 };
 const STOP_ATTEMPTS = 5;
 const KEPT_DECISIONS = 64;
 /** The number of intervals to wait before retrying an action that the provider or the ring rejected. */
-const AGAIN_LOOKS = 6;
+const RETRY_INTERVALS = 6;
 
 /** A scaling decision with its inputs and outcome. The field names are part of the public output. */
-export interface DecisionRecord extends Decision {
+export interface DecisionRecord extends ScalingDecision {
   readonly timeMs: number;
   readonly inputs: Observation;
   /** Set unless the action is `hold`. `advised` means that no provider is configured, so nothing was done. */
@@ -60,18 +66,18 @@ export interface AutoscalerListener {
 
 export interface AutoscalerParts {
   readonly clock: Clock;
-  readonly ring: ScaledRing;
+  readonly ring: ScalableRing;
   readonly policy: Policy;
   /** Without a provider, the autoscaler only reports recommendations. */
-  readonly provider: Provider | undefined;
+  readonly provider: NodeProvider | undefined;
   /** A started node that has not joined within this time is stopped. */
   readonly joinTimeoutMs: number;
   readonly listener: AutoscalerListener;
 }
 
 /** A node that may be running although it is not a member of the ring. */
-interface Outsider {
-  readonly node: ProvidedNode;
+interface NonMember {
+  readonly node: ManagedNode;
   /**
    * Why the node may be running outside the ring:
    *
@@ -91,16 +97,18 @@ export class Autoscaler {
   readonly #decisions: DecisionRecord[] = [];
   #latest: DecisionRecord | undefined;
   /** The state carried between decisions. Undefined while this member is not the active autoscaler. */
-  #memory: Memory | undefined;
+  #memory: AutoscalerState | undefined;
   #members: readonly string[] = [];
-  readonly #outsiders = new Map<string, Outsider>();
-  #silent: { readonly named: string | undefined; readonly sinceMs: number } | undefined;
+  readonly #nonMembers = new Map<string, NonMember>();
+  #unresponsive: { readonly activeAutoscaler: string | undefined; readonly sinceMs: number } | undefined;
   /**
    * Set when this member has tried to become the active autoscaler, until the takeover has been reported. It is needed
    * because an attempt that timed out can still succeed later. `from` is the member that was active before.
    */
   #claim: { readonly from: string | undefined } | undefined;
-  #refused: { readonly action: Decision['action']; readonly outcome: Outcome; readonly untilMs: number } | undefined;
+  #refused:
+    | { readonly action: ScalingDecision['action']; readonly outcome: Outcome; readonly untilMs: number }
+    | undefined;
   #lastProblem: string | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -117,15 +125,15 @@ export class Autoscaler {
 
   /** Whether this autoscaler has started a node of this name, and is waiting for it to join. */
   expects(name: string): boolean {
-    return this.#isNamed && this.#outsiders.get(name)?.state === 'joins';
+    return this.#isActive && this.#nonMembers.get(name)?.state === 'joins';
   }
 
   begin(): void {
     const { clock, policy } = this.#parts;
     if (this.#isClosed) return;
     this.#timer = clock.setTimer(policy.everyMs, () => {
-      const round = (this.#isNamed ? this.#scale() : this.#standBy()).finally(() => this.begin());
-      void runAside(clock, round);
+      const round = (this.#isActive ? this.#scale() : this.#standBy()).finally(() => this.begin());
+      void runInBackground(clock, round);
     });
   }
 
@@ -135,29 +143,31 @@ export class Autoscaler {
   }
 
   /** Whether this member is the active autoscaler. Check again after every `await`. */
-  get #isNamed(): boolean {
-    return !this.#isClosed && this.#parts.ring.named === this.#parts.ring.self;
+  get #isActive(): boolean {
+    return !this.#isClosed && this.#parts.ring.activeAutoscaler === this.#parts.ring.self;
   }
 
   async #standBy(): Promise<void> {
     const { clock, policy, ring } = this.#parts;
-    const { named } = ring;
+    const { activeAutoscaler } = ring;
     this.#memory = undefined;
-    const isMember = named !== undefined && ring.members.includes(named);
-    if (isMember && (await ring.canRun(named))) {
-      this.#silent = undefined;
+    const isMember = activeAutoscaler !== undefined && ring.members.includes(activeAutoscaler);
+    if (isMember && (await ring.canRun(activeAutoscaler))) {
+      this.#unresponsive = undefined;
       return;
     }
     const nowMs = clock.monotonicMs();
-    if (this.#silent === undefined || this.#silent.named !== named) this.#silent = { named, sinceMs: nowMs };
-    const patienceMs = isMember ? Math.max(TAKE_OVER.leastMs, TAKE_OVER.looks * policy.everyMs) : 0;
-    if (this.#isClosed || nowMs - this.#silent.sinceMs < patienceMs) return;
-    this.#claim = { from: named };
-    const problem = await ring.claim(named);
+    if (this.#unresponsive === undefined || this.#unresponsive.activeAutoscaler !== activeAutoscaler)
+      this.#unresponsive = { activeAutoscaler, sinceMs: nowMs };
+    const patienceMs = isMember ? Math.max(TAKE_OVER.minMs, TAKE_OVER.intervals * policy.everyMs) : 0;
+    if (this.#isClosed || nowMs - this.#unresponsive.sinceMs < patienceMs) return;
+    this.#claim = { from: activeAutoscaler };
+    const problem = await ring.claim(activeAutoscaler);
     if (problem === undefined) this.#reportTakeOver();
     // Report the failed takeover only if the topology still lists the previous member as the autoscaler. Otherwise
     // another member took over first, which is not an error.
-    else if (ring.named === named) this.#fail(`this member could not take over as the autoscaler: ${problem}`);
+    else if (ring.activeAutoscaler === activeAutoscaler)
+      this.#fail(`this member could not take over as the autoscaler: ${problem}`);
   }
 
   #reportTakeOver(): void {
@@ -168,44 +178,44 @@ export class Autoscaler {
   async #scale(): Promise<void> {
     const { clock, policy, ring } = this.#parts;
     const before = this.#memory ?? this.#beginTerm();
-    const sight = await ring.look();
-    if (!this.#isNamed) return;
-    await this.#tendOutsiders(sight);
-    if (!this.#isNamed) return;
-    const isBusy = [...this.#outsiders.values()].some(({ state }) => state !== 'unknown');
-    const isOutdated = ring.members.length !== sight.observation.nodes;
-    const inputs = isBusy || isOutdated ? { ...sight.observation, isChanging: true } : sight.observation;
+    const snapshot = await ring.observe();
+    if (!this.#isActive) return;
+    await this.#stopNonMembers(snapshot);
+    if (!this.#isActive) return;
+    const isBusy = [...this.#nonMembers.values()].some(({ state }) => state !== 'unknown');
+    const isOutdated = ring.members.length !== snapshot.observation.nodes;
+    const inputs = isBusy || isOutdated ? { ...snapshot.observation, isChanging: true } : snapshot.observation;
     const { decision, memory } = decide(policy, before, inputs, clock.monotonicMs());
     this.#memory = memory;
     this.#record({ timeMs: clock.wallMs(), ...decision, ...(await this.#act(decision)), inputs });
   }
 
-  #beginTerm(): Memory {
+  #beginTerm(): AutoscalerState {
     const { clock, joinTimeoutMs, provider, ring } = this.#parts;
     const nowMs = clock.monotonicMs();
     this.#reportTakeOver();
-    this.#silent = undefined;
+    this.#unresponsive = undefined;
     this.#members = ring.members;
-    this.#outsiders.clear();
-    if (provider !== undefined) this.#watch(nextNode(ring.members, provider), 'unknown', nowMs + joinTimeoutMs);
-    return firstMemory(nowMs);
+    this.#nonMembers.clear();
+    if (provider !== undefined) this.#watch(nextManagedNode(ring.members, provider), 'unknown', nowMs + joinTimeoutMs);
+    return initialAutoscalerState(nowMs);
   }
 
-  #watch(node: ProvidedNode, state: Outsider['state'], stopAtMs: number): void {
-    this.#outsiders.set(node.name, { node, state, stopAtMs, attempts: 0 });
+  #watch(node: ManagedNode, state: NonMember['state'], stopAtMs: number): void {
+    this.#nonMembers.set(node.name, { node, state, stopAtMs, attempts: 0 });
   }
 
-  async #tendOutsiders({ isUnanimous }: Sight): Promise<void> {
+  async #stopNonMembers({ isUnanimous }: RingSnapshot): Promise<void> {
     const { clock, joinTimeoutMs, provider, ring } = this.#parts;
     if (provider === undefined) return;
     const { members } = ring;
     const gone = this.#members.filter((name) => !members.includes(name));
     this.#members = members;
-    for (const node of providedAmong(gone, provider)) this.#watch(node, 'left', 0);
-    for (const name of members) this.#outsiders.delete(name);
+    for (const node of managedNodesAmong(gone, provider)) this.#watch(node, 'left', 0);
+    for (const name of members) this.#nonMembers.delete(name);
     // Stop at most one node per autoscaler interval, so that each stop follows a fresh check that all members agree on
     // the membership. The node with the highest number in its name is stopped first, as in a Kubernetes StatefulSet.
-    const due = [...this.#outsiders.values()].filter(({ stopAtMs }) => stopAtMs <= clock.monotonicMs());
+    const due = [...this.#nonMembers.values()].filter(({ stopAtMs }) => stopAtMs <= clock.monotonicMs());
     const [outsider] = due.sort((a, b) => b.node.number - a.node.number);
     if (outsider === undefined || !isUnanimous) return;
     const { node, state } = outsider;
@@ -214,11 +224,11 @@ export class Autoscaler {
     }
     const problem = await problemOf(provider.stop(node));
     outsider.attempts += 1;
-    if (problem === undefined || outsider.attempts >= STOP_ATTEMPTS) this.#outsiders.delete(node.name);
+    if (problem === undefined || outsider.attempts >= STOP_ATTEMPTS) this.#nonMembers.delete(node.name);
     if (problem !== undefined) this.#fail(`${node.name} is not a member, and could not be stopped: ${problem}`);
   }
 
-  async #act({ action, db }: Decision): Promise<Outcome> {
+  async #act({ action, db }: ScalingDecision): Promise<Outcome> {
     const { clock, policy, provider } = this.#parts;
     if (action === 'hold') return {};
     if (provider === undefined) return { outcome: 'advised' };
@@ -228,7 +238,7 @@ export class Autoscaler {
       : action === 'add'
         ? this.#add(provider)
         : this.#remove(provider));
-    const untilMs = clock.monotonicMs() + AGAIN_LOOKS * policy.everyMs;
+    const untilMs = clock.monotonicMs() + RETRY_INTERVALS * policy.everyMs;
     this.#refused = outcome.outcome === 'refused' ? { action, outcome, untilMs } : undefined;
     return outcome;
   }
@@ -238,22 +248,22 @@ export class Autoscaler {
     const problem = await ring.shard(db);
     if (problem !== undefined) return { outcome: 'refused', problem };
     // The change may end before the next observation, and the load that was measured before it is obsolete.
-    this.#memory &&= firstMemory(clock.monotonicMs());
+    this.#memory &&= initialAutoscalerState(clock.monotonicMs());
     return { outcome: 'begun' };
   }
 
-  async #add(provider: Provider): Promise<Outcome> {
+  async #add(provider: NodeProvider): Promise<Outcome> {
     const { clock, joinTimeoutMs, ring } = this.#parts;
-    const node = nextNode(ring.members, provider);
+    const node = nextManagedNode(ring.members, provider);
     const problem = await problemOf(provider.start(node));
     // Track the node even if starting it failed, because the provider may have partly created it.
     this.#watch(node, problem === undefined ? 'joins' : 'unknown', clock.monotonicMs() + joinTimeoutMs);
     return outcomeOf(node, problem);
   }
 
-  async #remove(provider: Provider): Promise<Outcome> {
+  async #remove(provider: NodeProvider): Promise<Outcome> {
     const { ring } = this.#parts;
-    const node = providedAmong(ring.members, provider).at(-1);
+    const node = managedNodesAmong(ring.members, provider).at(-1);
     if (node === undefined) {
       return {
         outcome: 'refused',
@@ -261,7 +271,7 @@ export class Autoscaler {
       };
     }
     const problem = await ring.planRemoval(node.name);
-    if (!this.#isNamed) return outcomeOf(node, 'this member no longer runs the autoscaler');
+    if (!this.#isActive) return outcomeOf(node, 'this member no longer runs the autoscaler');
     return outcomeOf(node, problem ?? (await ring.remove(node.name)));
   }
 
@@ -281,7 +291,7 @@ export class Autoscaler {
   }
 }
 
-function outcomeOf({ name }: ProvidedNode, problem: string | undefined): Outcome {
+function outcomeOf({ name }: ManagedNode, problem: string | undefined): Outcome {
   return problem === undefined ? { outcome: 'begun', node: name } : { outcome: 'refused', node: name, problem };
 }
 

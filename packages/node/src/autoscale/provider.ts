@@ -5,16 +5,16 @@
  * Nodes are named with a prefix and a number, and are added and removed at the highest number. So any member can derive
  * the next node from the topology alone, and an autoscaler that takes over needs no state from its predecessor.
  */
-export interface Provider {
+export interface NodeProvider {
   readonly prefix: string;
   readonly firstNumber: number;
   /** Resolves once the node is starting. Does nothing if it already exists. Rejects with a `ProviderError`. */
-  start(node: ProvidedNode): Promise<void>;
+  start(node: ManagedNode): Promise<void>;
   /** Stops the node and deletes its data. Does nothing if it does not exist. Rejects with a `ProviderError`. */
-  stop(node: ProvidedNode): Promise<void>;
+  stop(node: ManagedNode): Promise<void>;
 }
 
-export interface ProvidedNode {
+export interface ManagedNode {
   readonly name: string;
   readonly number: number;
 }
@@ -24,10 +24,10 @@ export class ProviderError extends Error {
   override readonly name = 'ProviderError';
 }
 
-type Naming = Pick<Provider, 'prefix' | 'firstNumber'>;
+type Naming = Pick<NodeProvider, 'prefix' | 'firstNumber'>;
 
 /** The members whose names match the provider's naming scheme, in ascending order of number. */
-export function providedAmong(members: readonly string[], { prefix, firstNumber }: Naming): ProvidedNode[] {
+export function managedNodesAmong(members: readonly string[], { prefix, firstNumber }: Naming): ManagedNode[] {
   return members
     .filter((name) => name.startsWith(prefix) && /^(0|[1-9]\d{0,3})$/.test(name.slice(prefix.length)))
     .map((name) => ({ name, number: Number(name.slice(prefix.length)) }))
@@ -35,7 +35,7 @@ export function providedAmong(members: readonly string[], { prefix, firstNumber 
     .sort((a, b) => a.number - b.number);
 }
 
-export function nextNode(members: readonly string[], naming: Naming): ProvidedNode {
-  const number = (providedAmong(members, naming).at(-1)?.number ?? naming.firstNumber - 1) + 1;
+export function nextManagedNode(members: readonly string[], naming: Naming): ManagedNode {
+  const number = (managedNodesAmong(members, naming).at(-1)?.number ?? naming.firstNumber - 1) + 1;
   return { name: `${naming.prefix}${number}`, number };
 }

@@ -8,14 +8,19 @@
  * back when the load ends or the coordinator fails.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { NO_STEERING, SPREAD, spreadLeaders, type Steering } from '@torc/cluster/balancing/spread-leaders';
-import { runAside } from '@torc/storage/run-aside';
-import type { Steer } from '@torc/wire/peer/load-messages';
+import {
+  NO_LEADER_OVERRIDES,
+  BALANCING_THRESHOLDS,
+  spreadLeaders,
+  type LeaderOverrides,
+} from '@torc/cluster/balancing/spread-leaders';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { AssignLeadersMessage } from '@torc/wire/peer/load-messages';
 import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
 import type { TopologyChanges } from '../membership/topology-changes.ts';
 import type { StampSource } from '../time/stamp-source.ts';
-import { type LoadParts, type LoadSource, LoadSurvey, type MemberLoad, ringHeat } from './load-survey.ts';
+import { type LoadSurveyParts, type LoadSource, LoadSurvey, type MemberLoad, ringHeat } from './load-survey.ts';
 
 const ROUND_MS = 5000;
 const HOLDS_ROUNDS = 3;
@@ -26,7 +31,7 @@ const HOLDS_ROUNDS = 3;
  */
 const CLIENTS_LEARN_MS = 8000;
 
-export interface HeatBalancerParts extends LoadParts {
+export interface HeatBalancerParts extends LoadSurveyParts {
   readonly stamps: StampSource;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChanges;
@@ -35,7 +40,7 @@ export interface HeatBalancerParts extends LoadParts {
 export class HeatBalancer {
   readonly survey: LoadSurvey;
   readonly #parts: HeatBalancerParts;
-  #steering: Steering = NO_STEERING;
+  #steering: LeaderOverrides = NO_LEADER_OVERRIDES;
   #roundsLeft = 0;
   /**
    * Whether the previous balancing round found the load uneven. Leaders move only after two uneven rounds in a row, so
@@ -53,13 +58,13 @@ export class HeatBalancer {
     // When partitions split, discard the leader assignments made by load balancing. They refer to the old partition
     // numbers.
     parts.ring.onChange(() => {
-      if (bits !== parts.ring.topology.partitionBits) this.#use(NO_STEERING);
+      if (bits !== parts.ring.topology.partitionBits) this.#use(NO_LEADER_OVERRIDES);
       bits = parts.ring.topology.partitionBits;
     });
   }
 
   /** The partitions that should be led by a replica other than their preferred leader. */
-  get steering(): Steering {
+  get steering(): LeaderOverrides {
     return this.#steering;
   }
 
@@ -83,26 +88,26 @@ export class HeatBalancer {
     this.#timer = clock.setTimer(ROUND_MS, () => {
       this.#scheduleRound();
       this.#roundsLeft -= 1;
-      if (this.#roundsLeft < 0) this.#use(NO_STEERING);
-      if (changes.isLeading && this.#hasLoad()) void runAside(clock, this.#round());
+      if (this.#roundsLeft < 0) this.#use(NO_LEADER_OVERRIDES);
+      if (changes.isLeading && this.#hasLoad()) void runInBackground(clock, this.#round());
       else this.#wasUneven = false;
     });
   }
 
-  #onSteer({ leaders }: Pick<Steer, 'leaders'>): void {
+  #onSteer({ leaders }: Pick<AssignLeadersMessage, 'leaders'>): void {
     if (this.#timer === undefined || this.#parts.leaderPlacement === 'spread') return;
     this.#roundsLeft = HOLDS_ROUNDS;
     this.#use(new Map(leaders.map(({ partition, node }) => [partition, node])));
   }
 
-  #use(steering: Steering): void {
+  #use(steering: LeaderOverrides): void {
     const { affinity, clock, leaders } = this.#parts;
     if (this.#movesAny(steering)) affinity.pause(clock.monotonicMs() + CLIENTS_LEARN_MS);
     this.#steering = steering;
-    if (leaders.trusted !== undefined) leaders.trusted.handOvers.steering = steering;
+    if (leaders.trusted !== undefined) leaders.trusted.handOvers.leaderOverrides = steering;
   }
 
-  #movesAny(steering: Steering): boolean {
+  #movesAny(steering: LeaderOverrides): boolean {
     return [...steering].some(([partition, node]) => this.#steering.get(partition) !== node);
   }
 
@@ -111,7 +116,7 @@ export class HeatBalancer {
     const { others } = ring;
     const own = this.survey.source?.meter.commandsPerSecond(clock.monotonicMs()) ?? 0;
     const all = others.reduce((sum, actor) => sum + (gossip.statusOf(actor).facts?.commandsPerSecond ?? 0), own);
-    return others.length > 0 && all >= SPREAD.leastHeat / 2;
+    return others.length > 0 && all >= BALANCING_THRESHOLDS.minHeat / 2;
   }
 
   async #round(): Promise<void> {
@@ -128,10 +133,10 @@ export class HeatBalancer {
     for (const { actor } of ring.topology.members) peers.send(actor, { kind: 'steer', stamp: stamps.last, leaders });
   }
 
-  #plan(loads: ReadonlyMap<number, MemberLoad>): Steering {
+  #plan(loads: ReadonlyMap<number, MemberLoad>): LeaderOverrides {
     const { ring } = this.#parts;
     const { members } = ring.topology;
-    if ([...loads.values()].some(({ refusesSteering }) => refusesSteering)) return NO_STEERING;
+    if ([...loads.values()].some(({ refusesSteering }) => refusesSteering)) return NO_LEADER_OVERRIDES;
     // Give no partitions to a member that currently leads none. Such a member has just started, is about to stop, or
     // has a full disk.
     const nodes = members.map(({ actor }) => actor).filter((actor) => (loads.get(actor)?.leads ?? 0) > 0);

@@ -8,10 +8,10 @@
  * table of hot keys is full, a new key enters it only if the key's slot has been sampled before.
  */
 import { SLOT_COUNT } from '@torc/base/position';
-import { heaviest, HeavyHitters } from '@torc/cluster/heat/heavy-hitters';
-import type { LeaderApi } from '../request.ts';
+import { heaviestItems, HeavyHitters } from '@torc/cluster/heat/heavy-hitters';
+import type { RouterApi } from '../request.ts';
 
-export { heaviest, HeavyHitters };
+export { heaviestItems, HeavyHitters };
 
 const WINDOW_MS = 5000;
 const SKETCH_KEYS = 512;
@@ -22,9 +22,9 @@ const MAX_DATABASES = 64;
 const MIN_WAITS = 100;
 
 /** `copy` is a read that any replica may serve, even a follower. */
-export type Access = 'write' | 'read' | 'copy';
+export type AccessKind = 'write' | 'read' | 'copy';
 
-const COLUMNS: Readonly<Record<Access, number>> = { write: 0, read: 1, copy: 2 };
+const COLUMNS: Readonly<Record<AccessKind, number>> = { write: 0, read: 1, copy: 2 };
 const ROW = 3;
 
 export interface SampledKey {
@@ -32,13 +32,13 @@ export interface SampledKey {
   readonly slot: number;
   /** The database and the key as one string, or `undefined` if the key is too long to track. */
   readonly name: string | undefined;
-  readonly access: Access;
+  readonly access: AccessKind;
 }
 
 /** Accesses per second, by kind. */
-export type Heat = Record<Access, number>;
+export type AccessRates = Record<AccessKind, number>;
 
-export interface SlotHeat extends Heat {
+export interface SlotHeat extends AccessRates {
   readonly db: number;
   readonly slot: number;
 }
@@ -89,7 +89,7 @@ export class HeatMeter {
   }
 
   /** Records the latency of a sampled command. */
-  waited(waitMs: number, nowMs: number): void {
+  addLatency(waitMs: number, nowMs: number): void {
     this.#roll(nowMs);
     this.#open.waitsMs[this.#open.waits % MAX_WAITS] = waitMs;
     this.#open.waits += 1;
@@ -114,7 +114,8 @@ export class HeatMeter {
   *slots(nowMs: number): Generator<SlotHeat> {
     const { windows, seconds } = this.#span(nowMs);
     for (const [db, rows] of windows.flatMap(({ slots }) => [...slots])) {
-      const rate = (slot: number, access: Access): number => (rows[ROW * slot + COLUMNS[access]] as number) / seconds;
+      const rate = (slot: number, access: AccessKind): number =>
+        (rows[ROW * slot + COLUMNS[access]] as number) / seconds;
       for (let slot = 0; slot < SLOT_COUNT; slot += 1) {
         if (hasHeat(rows, slot))
           yield { db, slot, write: rate(slot, 'write'), read: rate(slot, 'read'), copy: rate(slot, 'copy') };
@@ -136,7 +137,7 @@ export class HeatMeter {
   keys(nowMs: number): { readonly name: string; readonly perSecond: number }[] {
     const { windows, seconds } = this.#span(nowMs);
     const hitters = windows.flatMap(({ keys }) => [...keys]);
-    return heaviest(hitters, SKETCH_KEYS).map(({ item, weight }) => ({ name: item, perSecond: weight / seconds }));
+    return heaviestItems(hitters, SKETCH_KEYS).map(({ item, weight }) => ({ name: item, perSecond: weight / seconds }));
   }
 
   #span(nowMs: number): { readonly windows: readonly Window[]; readonly seconds: number } {
@@ -155,12 +156,12 @@ export class HeatMeter {
   }
 }
 
-interface PartitionHeat extends Heat {
+interface PartitionHeat extends AccessRates {
   readonly partition: number;
 }
 
 /** Sums the slots' access rates by partition, and sorts the busiest partition first. */
-export function partitionHeat(slots: Iterable<SlotHeat>, leaders: Pick<LeaderApi, 'partitionAt'>): PartitionHeat[] {
+export function partitionHeat(slots: Iterable<SlotHeat>, leaders: Pick<RouterApi, 'partitionAt'>): PartitionHeat[] {
   const sums = new Map<number, PartitionHeat>();
   for (const { db, slot, write, read, copy } of slots) {
     const partition = leaders.partitionAt(db, slot * (2 ** 32 / SLOT_COUNT));
@@ -171,6 +172,6 @@ export function partitionHeat(slots: Iterable<SlotHeat>, leaders: Pick<LeaderApi
     sum.read += read;
     sum.copy += copy;
   }
-  const total = ({ write, read, copy }: Heat): number => write + read + copy;
+  const total = ({ write, read, copy }: AccessRates): number => write + read + copy;
   return [...sums.values()].sort((a, b) => total(b) - total(a) || a.partition - b.partition);
 }

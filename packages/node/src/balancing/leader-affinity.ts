@@ -1,11 +1,11 @@
 /**
  * Moves leadership towards the nodes that clients use, and away from members that are out of service. Each node decides
- * from its own counters, without messages, and passes the result to `@torc/cluster/balancing/hand-overs`.
+ * from its own counters, without messages, and passes the result to `@torc/cluster/balancing/hand-over-scheduler`.
  */
-import { Gathering, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
+import { LeaderColocation, type LeaderPlacement } from '@torc/cluster/balancing/leader-colocation';
 import type { Leadership } from '@torc/cluster/leadership';
-import { WritingDc } from '@torc/cluster/balancing/writing-dc';
-import { avoidedOf } from '@torc/cluster/topology/out-of-service';
+import { WriteOriginTracker } from '@torc/cluster/balancing/write-origin-tracker';
+import { lastResortLeadersOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
 import type { RingView } from '../membership/ring-view.ts';
@@ -28,46 +28,46 @@ interface ClientCounts {
 }
 
 export class LeaderAffinity {
-  readonly #gathering: Gathering;
+  readonly #colocation: LeaderColocation;
   readonly #parts: LeaderAffinityParts;
-  readonly #writing: WritingDc;
+  readonly #writeOrigins: WriteOriginTracker;
   #lastCheck: { readonly topology: Topology; readonly leadership: Leadership; readonly atMs: number } | undefined;
   #ownWrites = 0;
 
   constructor(parts: LeaderAffinityParts) {
     const { ring } = parts;
     this.#parts = parts;
-    this.#gathering = new Gathering(ring.actor);
-    this.#writing = new WritingDc(ring.dcOf(ring.actor));
+    this.#colocation = new LeaderColocation(ring.actor);
+    this.#writeOrigins = new WriteOriginTracker(ring.dcOf(ring.actor));
   }
 
   /**
    * The id of the node to which partition leadership is being concentrated because nearly all clients are connected to
    * it, if any.
    */
-  get gatheredAt(): number | undefined {
-    return this.#gathering.at;
+  get colocatedAt(): number | undefined {
+    return this.#colocation.at;
   }
 
   /** Suspends client-based leader placement until this time. */
   pause(untilMs: number): void {
-    this.#gathering.pause(untilMs);
+    this.#colocation.pause(untilMs);
   }
 
   /** Counts commands that a peer forwarded to this node. */
   served(peer: number, commands: number, writes: number): void {
-    this.#gathering.served(peer, commands);
-    this.#writing.wrote(this.#parts.ring.dcOf(peer), writes);
+    this.#colocation.served(peer, commands);
+    this.#writeOrigins.countWrites(this.#parts.ring.dcOf(peer), writes);
   }
 
   tick(leadership: Leadership, counts: ClientCounts, leadsAny: boolean, nowMs: number): void {
     const { leaderPlacement } = this.#parts;
     this.#avoid(leadership, nowMs);
-    if (leaderPlacement === 'spread' || !this.#gathering.isDue(nowMs)) return;
+    if (leaderPlacement === 'spread' || !this.#colocation.isDue(nowMs)) return;
     const { read, write } = counts.routes;
     const forwarded = read.forwarded + write.forwarded;
-    this.#gathering.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, leadsAny);
-    leadership.handOvers.favourite = this.#gathering.favourite;
+    this.#colocation.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, leadsAny);
+    leadership.handOvers.colocationNode = this.#colocation.colocationNode;
     leadership.handOvers.near = this.#writingNodes(leadership, write.here);
   }
 
@@ -76,18 +76,18 @@ export class LeaderAffinity {
     const last = this.#lastCheck;
     if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + CHECK_MS) return;
     this.#lastCheck = { topology: ring.topology, leadership, atMs: nowMs };
-    leadership.maintenance.avoid(avoidedOf(ring.topology, clock.wallMs()));
+    leadership.maintenance.avoid(lastResortLeadersOf(ring.topology, clock.wallMs()));
   }
 
   #writingNodes({ hints }: Leadership, ownWrites: number): ReadonlySet<number> | undefined {
     const { ring } = this.#parts;
-    this.#writing.wrote(ring.dcOf(ring.actor), ownWrites - this.#ownWrites);
+    this.#writeOrigins.countWrites(ring.dcOf(ring.actor), ownWrites - this.#ownWrites);
     this.#ownWrites = ownWrites;
-    for (const [giver, count] of hints.merged) this.#writing.wrote(ring.dcOf(giver), count);
+    for (const [giver, count] of hints.merged) this.#writeOrigins.countWrites(ring.dcOf(giver), count);
     hints.merged.clear();
-    this.#writing.review();
+    this.#writeOrigins.review();
     const { members } = ring.topology;
-    const near = members.filter(({ dc }) => dc === this.#writing.dc).map(({ actor }) => actor);
+    const near = members.filter(({ dc }) => dc === this.#writeOrigins.dc).map(({ actor }) => actor);
     return near.length === 0 || near.length === members.length ? undefined : new Set(near);
   }
 }

@@ -1,20 +1,20 @@
 /** Reports this member's load to peers, and collects the load of all members. */
 import type { Disk } from '@torc/base/ports/disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { Load } from '@torc/wire/peer/load-messages';
+import type { LoadReply } from '@torc/wire/peer/load-messages';
 import { freeBytesOf } from '../free-bytes.ts';
-import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { LeaderPlacement } from '../request.ts';
-import { refused } from '../peers/peer-request.ts';
-import type { Needs } from '../shared-parts.ts';
+import { refusalReply } from '../peers/peer-request.ts';
+import type { Dependencies } from '../shared-parts.ts';
 import { type HeatMeter, partitionHeat } from './heat-meter.ts';
 import type { LeaderAffinity } from './leader-affinity.ts';
 
 const ANSWER_MS = 2000;
 
-const NOT_SERVING = refused('stopped', 'this node has no load to report: it does not serve clients');
+const NOT_SERVING = refusalReply('stopped', 'this node has no load to report: it does not serve clients');
 
-export type MemberLoad = Omit<Load, 'id' | 'stamp'>;
+export type MemberLoad = Omit<LoadReply, 'id' | 'stamp'>;
 
 /** The load figures that the server supplies, because the node cannot measure them itself. */
 export interface LoadSource {
@@ -26,9 +26,9 @@ export interface LoadSource {
   readonly loop: { readonly share: number; close(): void };
 }
 
-export interface LoadParts extends Needs<'clock' | 'engine' | 'ring' | 'peers'> {
+export interface LoadSurveyParts extends Dependencies<'clock' | 'engine' | 'ring' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly leaders: LeaderRing;
+  readonly leaders: ReplicationHost;
   readonly affinity: LeaderAffinity;
   readonly leaderPlacement: LeaderPlacement;
 }
@@ -36,9 +36,9 @@ export interface LoadParts extends Needs<'clock' | 'engine' | 'ring' | 'peers'> 
 export class LoadSurvey {
   /** Supplies this node's load measurements. Until it is set, peers' requests for the load are declined. */
   source: LoadSource | undefined;
-  readonly #parts: LoadParts;
+  readonly #parts: LoadSurveyParts;
 
-  constructor(parts: LoadParts) {
+  constructor(parts: LoadSurveyParts) {
     this.#parts = parts;
     parts.peers.handlers.onRequest('ask-load', () => this.#own() ?? NOT_SERVING);
   }
@@ -80,13 +80,13 @@ export class LoadSurvey {
       commandsPerSecond: u32(meter.commandsPerSecond(nowMs)),
       busyPermille: u32(1000 * this.source.loop.share),
       p99Us: u32(1000 * meter.p99Ms(nowMs)),
-      dataBytes: engine.parts.shelf.liveBytes,
+      dataBytes: engine.parts.versionSet.liveBytes,
       // If the free space cannot be read, report it as unlimited. A failing disk must not look full to the autoscaler,
       // because adding nodes would not fix it.
       freeBytes: freeBytesOf(this.#parts.disk) ?? Number.MAX_SAFE_INTEGER,
       leads,
       lagging: [...behind.values()].reduce((sum, count) => sum + count, leaders.trusted === undefined ? 1 : leaderless),
-      refusesSteering: leaderPlacement === 'spread' || affinity.gatheredAt !== undefined,
+      refusesSteering: leaderPlacement === 'spread' || affinity.colocatedAt !== undefined,
       canAutoscale,
       partitions: partitions.slice(0, PEER_LIMITS.replicas),
     };

@@ -14,7 +14,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { RecordStore } from '../store/record-store.ts';
 import { ReadView } from '../store/views.ts';
 
@@ -25,7 +25,7 @@ const RESERVED_MS = 50;
 const MAX_WAKES_AT_ONCE = 256;
 
 /** The condition for which a client waits. */
-export interface Interest {
+export interface WaitCondition {
   readonly keys: readonly EngineKey[];
   readonly type: CollectionType;
   /**
@@ -36,7 +36,7 @@ export interface Interest {
 }
 
 export class Waiter {
-  readonly interest: Interest;
+  readonly interest: WaitCondition;
   /** Orders the waiters of a key. Those with equal values stay in the order of their registration. */
   readonly since: number;
   readonly wake: () => void;
@@ -47,7 +47,7 @@ export class Waiter {
   /** @internal */
   reservation: { readonly queue: Queue; readonly timer: Timer } | undefined;
 
-  constructor(interest: Interest, since: number, wake: () => void) {
+  constructor(interest: WaitCondition, since: number, wake: () => void) {
     this.interest = interest;
     this.since = since;
     this.wake = wake;
@@ -214,7 +214,7 @@ export class Waiters {
     this.isDue = true;
     // A microtask precedes the end of the turn, so a take shares the log batch of the write that woke it.
     const served = Promise.resolve().then(() => this.serve());
-    void runAside(this.#parts.clock, served);
+    void runInBackground(this.#parts.clock, served);
   }
 
   #queueOf(key: EngineKey, type: CollectionType): Queue {

@@ -2,20 +2,20 @@
  * A wait represents one of this node's blocked clients. It is kept registered as a waiter at the leader of its keys,
  * which may be this node (`docs/internals/blocking.md`).
  *
- * 1. An armed wait is renewed every `RENEW_MS`, and registered again when its keys have another leader. This repairs
- *    every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
+ * 1. An armed wait is renewed every `RENEW_INTERVAL_MS`, and registered again when its keys have another leader. This
+ *    repairs every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
  * 2. A wait is woken at most once for each call of `arm`.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { EngineKey } from '@torc/storage/key';
 import type { WaitRequest } from '@torc/wire/peer/wait-messages';
-import { type Interest, Waiter, type Waiters } from './waiters.ts';
+import { type WaitCondition, Waiter, type Waiters } from './waiters.ts';
 
-export const RENEW_MS = 1000;
+export const RENEW_INTERVAL_MS = 1000;
 
 /** The interval at which a ring member looks for new leaders. */
-export const CHECK_MS = 100;
+export const LEADER_CHECK_INTERVAL_MS = 100;
 
 /** The memory of all waits of a node. Published in `docs/reference/limits.md`. */
 export const MAX_WAIT_BYTES: number = 64 * 1024 * 1024;
@@ -30,7 +30,7 @@ export interface WaitOwner {
   stopped(): void;
 }
 
-export class Wait implements WaitRequest {
+export class ClientWait implements WaitRequest {
   readonly wait: number;
   readonly since: number;
   readonly body: Uint8Array;
@@ -45,7 +45,7 @@ export class Wait implements WaitRequest {
   /** @internal */
   isArmed = false;
 
-  constructor({ wait, since, body }: WaitRequest, interest: Interest, owner: WaitOwner) {
+  constructor({ wait, since, body }: WaitRequest, interest: WaitCondition, owner: WaitOwner) {
     this.wait = wait;
     this.since = since;
     this.body = body;
@@ -61,7 +61,7 @@ export class Wait implements WaitRequest {
 }
 
 /** Connects the waits of a ring member to the leaders. */
-export interface WaitLink {
+export interface WaitTransport {
   /** Returns a timestamp above all that this node has seen. */
   stamp(): number;
   /** Returns the node to register at, if there is one now, or `scattered` if the keys are in several partitions. */
@@ -70,25 +70,25 @@ export interface WaitLink {
   end(at: number, wait: WaitRequest): void;
 }
 
-export interface WaitsParts {
+export interface ClientWaitsParts {
   readonly clock: Clock;
   readonly probe: Probe;
   readonly actor: number;
   readonly waiters: Waiters;
 }
 
-export class Waits {
+export class ClientWaits {
   /** Set when the node becomes a ring member. */
-  link: WaitLink | undefined;
+  link: WaitTransport | undefined;
   isStopped = false;
-  readonly #parts: WaitsParts;
-  readonly #waits = new Map<number, Wait>();
+  readonly #parts: ClientWaitsParts;
+  readonly #waits = new Map<number, ClientWait>();
   readonly #skipsRenewal: boolean;
   #count = 0;
   #heldBytes = 0;
   #timer: Timer | undefined;
 
-  constructor(parts: WaitsParts) {
+  constructor(parts: ClientWaitsParts) {
     this.#parts = parts;
     this.#skipsRenewal = parts.probe.planted('waiter-not-renewed');
   }
@@ -97,8 +97,8 @@ export class Waits {
    * Creates a wait, which is not armed yet. `body` is the command, from which another node derives `interest`. Returns
    * `undefined` if the node has too many waits.
    */
-  open(body: Uint8Array, interest: Interest, owner: WaitOwner): Wait | undefined {
-    const wait = new Wait({ wait: this.#count + 1, since: this.link?.stamp() ?? 0, body }, interest, owner);
+  open(body: Uint8Array, interest: WaitCondition, owner: WaitOwner): ClientWait | undefined {
+    const wait = new ClientWait({ wait: this.#count + 1, since: this.link?.stamp() ?? 0, body }, interest, owner);
     if (this.#heldBytes + sizeOf(wait) > MAX_WAIT_BYTES) return undefined;
     this.#count += 1;
     this.#heldBytes += sizeOf(wait);
@@ -107,12 +107,12 @@ export class Waits {
     return wait;
   }
 
-  arm(wait: Wait): void {
+  arm(wait: ClientWait): void {
     wait.isArmed = true;
     this.#register(wait, this.#leaderOf(wait), this.#parts.clock.monotonicMs());
   }
 
-  end(wait: Wait): void {
+  end(wait: ClientWait): void {
     wait.isArmed = false;
     this.#withdraw(wait);
     this.#heldBytes -= sizeOf(wait);
@@ -123,12 +123,12 @@ export class Waits {
   }
 
   /** Returns a wait that has not ended, by its id. */
-  find(id: number): Wait | undefined {
+  find(id: number): ClientWait | undefined {
     return this.#waits.get(id);
   }
 
   /** Call when a node has lost or refused its waiters. They are registered again with the next check. */
-  lostBy(node: number, waits: Iterable<Wait> = this.#waits.values()): void {
+  lostBy(node: number, waits: Iterable<ClientWait> = this.#waits.values()): void {
     for (const wait of waits) if (wait.at === node) wait.at = undefined;
   }
 
@@ -137,11 +137,11 @@ export class Waits {
     for (const wait of this.#waits.values()) wait.owner.stopped();
   }
 
-  #leaderOf({ waiter }: Wait): ReturnType<WaitLink['leaderOf']> {
+  #leaderOf({ waiter }: ClientWait): ReturnType<WaitTransport['leaderOf']> {
     return this.link === undefined ? this.#parts.actor : this.link.leaderOf(waiter.interest.keys);
   }
 
-  #register(wait: Wait, leader: ReturnType<WaitLink['leaderOf']>, nowMs: number): void {
+  #register(wait: ClientWait, leader: ReturnType<WaitTransport['leaderOf']>, nowMs: number): void {
     if (leader !== wait.at) this.#withdraw(wait);
     if (typeof leader !== 'number') return;
     wait.at = leader;
@@ -150,7 +150,7 @@ export class Waits {
     else this.link?.register(leader, wait);
   }
 
-  #withdraw(wait: Wait): void {
+  #withdraw(wait: ClientWait): void {
     if (wait.at === this.#parts.actor) this.#parts.waiters.remove(wait.waiter);
     else if (wait.at !== undefined) this.link?.end(wait.at, wait);
     wait.at = undefined;
@@ -158,7 +158,10 @@ export class Waits {
 
   #checkLater(): void {
     if (this.#waits.size === 0 || this.#skipsRenewal) return;
-    this.#timer ??= this.#parts.clock.setTimer(this.link === undefined ? RENEW_MS : CHECK_MS, () => this.#check());
+    this.#timer ??= this.#parts.clock.setTimer(
+      this.link === undefined ? RENEW_INTERVAL_MS : LEADER_CHECK_INTERVAL_MS,
+      () => this.#check(),
+    );
   }
 
   #check(): void {
@@ -169,12 +172,12 @@ export class Waits {
       const leader = this.#leaderOf(wait);
       // The node has become a ring, or the database has become sharded. The owner's next take divides the keys.
       if (leader === 'scattered') wait.wake();
-      else if (leader !== wait.at || nowMs - wait.renewedMs >= RENEW_MS) this.#register(wait, leader, nowMs);
+      else if (leader !== wait.at || nowMs - wait.renewedMs >= RENEW_INTERVAL_MS) this.#register(wait, leader, nowMs);
     }
     this.#checkLater();
   }
 }
 
-function sizeOf({ body, waiter }: Wait): number {
+function sizeOf({ body, waiter }: ClientWait): number {
   return 2 * body.length + waiter.interest.keys.length * KEY_OVERHEAD_BYTES;
 }

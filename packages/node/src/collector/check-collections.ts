@@ -2,18 +2,18 @@
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { compareBytes } from '@torc/base/bytes';
-import { winnerIsTombstone, winnerType, winnerValueAt, winnerValueBytes } from '@torc/base/record/single';
+import { winnerIsTombstone, winnerType, winnerValueOffset, winnerValueBytes } from '@torc/base/record/encoded-record';
 import { PAGE } from '@torc/base/record/value-type';
 import { Collection } from '@torc/collections/collection';
-import { BrokenCollection } from '@torc/collections/pages/broken-collection';
-import { type CollectionId, OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
+import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { DEFAULT_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import { AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import { AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
 import { databaseOf, EngineKey, FIRST_PAGE_BUCKET } from '@torc/storage/key';
 import { currentCursor } from '@torc/storage/read/snapshot';
 import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
-import { isHead } from '../store/collections/garbage-queue.ts';
+import { isCollectionHead } from '../store/collections/garbage-queue.ts';
 import { encodedPageKey, idOfPage, PageKey } from '../store/collections/page-key.ts';
 import { bucketRange, isBelow } from '../store/ranges.ts';
 
@@ -37,7 +37,7 @@ export interface CollectionsReport {
 export function checkCollections({ parts }: Engine): CollectionsReport {
   return checkCollectionsIn({
     open: () => currentCursor(parts, { from: new Uint8Array(0) }),
-    provide: (cursor) => cursor.provide(parts.blocks.loadToHold(cursor.wants as BlockWant)),
+    provide: (cursor) => cursor.provide(parts.blocks.loadOwned(cursor.wants as BlockRequest)),
   });
 }
 
@@ -66,8 +66,8 @@ class Check implements PageReader {
     let more = this.#move(cursor, () => cursor.seek(end, 0, 0));
     for (; more && isBelow(cursor, end); more = this.#move(cursor, () => cursor.next())) {
       const type = winnerType(cursor.recordBytes, cursor.recordStart);
-      key.aimAt(cursor.keyBytes, cursor.keyStart, cursor.keyEnd);
-      if (isHead(type)) this.#checkHead(key, cursor);
+      key.pointAtEncoded(cursor.keyBytes, cursor.keyStart, cursor.keyEnd);
+      if (isCollectionHead(type)) this.#checkHead(key, cursor);
       if (type !== PAGE) continue;
       const name = nameOf(databaseOf(key.bucket), idOfPage(key));
       this.#surplus.set(name, (this.#surplus.get(name) ?? 0) + 1);
@@ -87,7 +87,7 @@ class Check implements PageReader {
 
   #checkHead(found: EngineKey, cursor: Cursor): void {
     const bytes = found.bytes.slice(found.start, found.end);
-    const key = new EngineKey().aim(found.bucket, bytes, 0, bytes.length);
+    const key = new EngineKey().pointAt(found.bucket, bytes, 0, bytes.length);
     const type = winnerType(cursor.recordBytes, cursor.recordStart);
     const store = new CollectionStore(this, undefined, { key, type, expiresAtMs: 0, isNew: false });
     const name = `key ${JSON.stringify(String.fromCharCode(...bytes.subarray(0, 100)))} in database ${key.bucket}`;
@@ -97,7 +97,7 @@ class Check implements PageReader {
       this.#checkTrees(key, collection);
       if (collection.hasDetached) this.#report.unreachable.push(`${name}: detached subtrees`);
     } catch (error) {
-      if (!(error instanceof BrokenCollection)) throw error;
+      if (!(error instanceof DamagedCollectionError)) throw error;
       this.#report.broken.push(`${name}: ${error.message}`);
     }
   }
@@ -106,18 +106,18 @@ class Check implements PageReader {
     const { head } = collection;
     const name = head.identity && nameOf(key.bucket, head.identity);
     if (name !== undefined) {
-      if (this.#surplus.has(name)) throw new BrokenCollection('another key has the same pages');
+      if (this.#surplus.has(name)) throw new DamagedCollectionError('another key has the same pages');
       // The pages of a broken collection are not reported again as unreachable.
       this.#surplus.set(name, Number.NEGATIVE_INFINITY);
-      const owner = head.readPage(OWNER_PAGE);
+      const owner = head.readPage(OWNER_PAGE_NUMBER);
       if (compareBytes(owner.bytes, owner.start + 1, owner.end, key.bytes, key.start, key.end) !== 0) {
-        throw new BrokenCollection('the owner page names another key');
+        throw new DamagedCollectionError('the owner page names another key');
       }
     }
-    const reached = new Set([OWNER_PAGE]);
+    const reached = new Set([OWNER_PAGE_NUMBER]);
     for (const number of collection.pages()) {
-      if (reached.has(number)) throw new BrokenCollection(`page ${number} is used twice`);
-      if (number >= head.nextPage) throw new BrokenCollection(`page ${number} has not been allocated`);
+      if (reached.has(number)) throw new DamagedCollectionError(`page ${number} is used twice`);
+      if (number >= head.nextPage) throw new DamagedCollectionError(`page ${number} has not been allocated`);
       reached.add(number);
     }
     assert(name !== undefined || reached.size === 1, 'a collection without an id cannot read a page');
@@ -134,7 +134,7 @@ class Check implements PageReader {
 }
 
 function copyOfValue({ recordBytes, recordStart }: Cursor): ByteRange {
-  const valueAt = winnerValueAt(recordBytes, recordStart);
+  const valueAt = winnerValueOffset(recordBytes, recordStart);
   return ByteRange.of(
     new Uint8Array(recordBytes.subarray(valueAt, valueAt + winnerValueBytes(recordBytes, recordStart))),
   );

@@ -11,29 +11,29 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { winnerExpiresAtMs, winnerStamp, winnerType, winnerValueAt } from '@torc/base/record/single';
+import { winnerExpiresAtMs, winnerStamp, winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
 import type { ValueType } from '@torc/base/record/value-type';
-import { idIn } from '@torc/collections/pages/head';
-import { OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { readCollectionId } from '@torc/collections/pages/head';
+import { OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
-import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
-import { type Garbage, isHead } from '../store/collections/garbage-queue.ts';
+import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
 import type { Expirer } from '../store/expirer.ts';
 import type { KeyHolds } from '../store/key-holds.ts';
 import type { RecordStore } from '../store/record-store.ts';
 import { ReadView } from '../store/views.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { CollectorScope } from './collector-scope.ts';
-import { HoldTurns } from './hold-turns.ts';
-import { earliestExpiryMs, expireSomeElements, freeSomeDetached } from './type-upkeep.ts';
+import { KeyHoldArbiter } from './hold-arbiter.ts';
+import { earliestExpiryMs, expireSomeElements, freeSomeDetachedNodes } from './type-cleanup.ts';
 import { PageLister } from './page-lister.ts';
 
 /** `more`: the step made progress, and another is needed. `later`: the step could not run now. */
-export type StepEnd = 'done' | 'more' | 'later';
+export type StepResult = 'done' | 'more' | 'later';
 
-export interface StepParts {
+export interface CollectorStepParts {
   readonly ports: { readonly clock: Clock; readonly probe: Probe };
   readonly clock: ExpiryClock;
   readonly engine: Engine;
@@ -69,10 +69,10 @@ export class CollectorStep {
   /** The number of pages freed since the node started. */
   freedPages = 0;
   readonly lister: PageLister;
-  readonly #parts: StepParts;
+  readonly #parts: CollectorStepParts;
   readonly #scope: () => CollectorScope | undefined;
   readonly #bugs: Record<'trustsQueue' | 'ignoresHolds' | 'leavesExpiredHead', boolean>;
-  readonly #turns = new HoldTurns();
+  readonly #turns = new KeyHoldArbiter();
   readonly #record = new RecordView();
   readonly #head = new ReadView();
   /** The key of the head that the step has read last. */
@@ -80,7 +80,7 @@ export class CollectorStep {
   #confirmed = { wallMs: 0, atMs: Number.NEGATIVE_INFINITY };
 
   /** `scope` returns `undefined` once the collector is closed. */
-  constructor(parts: StepParts, scope: () => CollectorScope | undefined) {
+  constructor(parts: CollectorStepParts, scope: () => CollectorScope | undefined) {
     const { probe } = parts.ports;
     this.#parts = parts;
     this.#scope = scope;
@@ -93,7 +93,7 @@ export class CollectorStep {
   }
 
   /** Rejects with a `DamageError` if the collection cannot be read, and with a `Refusal` if a write is rejected. */
-  async run(garbage: Garbage): Promise<StepEnd> {
+  async run(garbage: GarbageEntry): Promise<StepResult> {
     const end = await this.#withLoads(() => {
       const found = this.#inspect(garbage);
       if (typeof found === 'string') return found;
@@ -105,44 +105,45 @@ export class CollectorStep {
     return 'more';
   }
 
-  #inspect({ db, id, hasNoHead = false }: Garbage): Dead | Owned | 'done' | 'later' {
+  #inspect({ db, id, hasNoHead = false }: GarbageEntry): Dead | Owned | 'done' | 'later' {
     const { engine, holds, recordStore } = this.#parts;
     const scope = this.#scope();
     const term = scope?.termAt(db, id.position) ?? 'elsewhere';
     if (scope === undefined || term === 'elsewhere') return 'done';
     if (term === 'later') return 'later';
     if (holds.building.has(id.stamp) && !this.#bugs.ignoresHolds) return 'done';
-    const owner = recordStore.pages.read(db, id, OWNER_PAGE, true);
+    const owner = recordStore.pages.read(db, id, OWNER_PAGE_NUMBER, true);
     // Without the owner page the head cannot be found, so only an empty database proves that there is none.
     if (owner === undefined) return hasNoHead || engine.valueCount(db) === 0 ? { term, ownerBytes: 0 } : 'done';
     const dead = { term, ownerBytes: owner.length };
-    const key = new EngineKey().aim(db, owner.bytes, owner.start + 1, owner.end);
+    const key = new EngineKey().pointAt(db, owner.bytes, owner.start + 1, owner.end);
     // A head lies in the partition of its pages. The key is elsewhere only if it was deleted before a layout change.
     if (!scope.isSamePartition(db, id.position, key.position) || this.#bugs.trustsQueue) return dead;
     this.#headKey = key;
     const isFound = engine.read(key, this.#record);
     const { bytes, start } = this.#record;
-    if (!isFound || !isHead(winnerType(bytes, start))) return dead;
-    const headId = idIn(bytes, winnerValueAt(bytes, start));
+    if (!isFound || !isCollectionHead(winnerType(bytes, start))) return dead;
+    const headId = readCollectionId(bytes, winnerValueOffset(bytes, start));
     if (headId?.stamp !== id.stamp || headId.actor !== id.actor) return dead;
     const expiresAtMs = winnerExpiresAtMs(bytes, start);
     if (this.#bugs.leavesExpiredHead && recordStore.hasExpired(expiresAtMs)) return dead;
     return { key, type: winnerType(bytes, start), stamp: winnerStamp(bytes, start), expiresAtMs };
   }
 
-  #mustWaitForHolds(garbage: Garbage, key: EngineKey): boolean {
+  #mustWaitForHolds(garbage: GarbageEntry, key: EngineKey): boolean {
     const { holds, ports } = this.#parts;
     return !this.#bugs.ignoresHolds && !this.#turns.mayWrite(garbage, holds.on(key), ports.clock.monotonicMs());
   }
 
-  async #freePages(garbage: Garbage, { term, ownerBytes }: Dead): Promise<StepEnd> {
+  async #freePages(garbage: GarbageEntry, { term, ownerBytes }: Dead): Promise<StepResult> {
     const { engine, ports, recordStore } = this.#parts;
     const { db, id, progress } = garbage;
     const { refusedBatches } = engine;
     const resumes = progress?.term === term && progress.refusedBatches === refusedBatches;
-    const { pages, nextPage } = await this.lister.list(db, id, resumes ? progress.nextPage : OWNER_PAGE + 1);
-    const owner = nextPage === undefined && ownerBytes > 0 ? [{ number: OWNER_PAGE, storedBytes: ownerBytes }] : [];
-    return this.#withLoads((): StepEnd => {
+    const { pages, nextPage } = await this.lister.list(db, id, resumes ? progress.nextPage : OWNER_PAGE_NUMBER + 1);
+    const owner =
+      nextPage === undefined && ownerBytes > 0 ? [{ number: OWNER_PAGE_NUMBER, storedBytes: ownerBytes }] : [];
+    return this.#withLoads((): StepResult => {
       const found = this.#inspect(garbage);
       if (typeof found === 'string') return found;
       const isAsListed = !('key' in found) && found.term === term && found.ownerBytes === ownerBytes;
@@ -161,7 +162,7 @@ export class CollectorStep {
   }
 
   /** Deletes the parts of a collection that are expired or detached. */
-  #maintain(garbage: Garbage, { key, type, stamp, expiresAtMs }: Owned): StepEnd | typeof NEEDS_TIME {
+  #maintain(garbage: GarbageEntry, { key, type, stamp, expiresAtMs }: Owned): StepResult | typeof NEEDS_TIME {
     const { expirer, ports, recordStore } = this.#parts;
     const cutoffMs = this.#confirmed.wallMs;
     const writes = recordStore.writeSet();
@@ -176,7 +177,7 @@ export class CollectorStep {
     if (collection.hasDetached) {
       if (this.#mustWaitForHolds(garbage, key)) return 'later';
       const before = recordStore.pages.freedCount;
-      freeSomeDetached(type, collection);
+      freeSomeDetachedNodes(type, collection);
       this.#rewrite(garbage, () => writes.apply());
       recordStore.stampAliases.add(stamp, recordStore.lastStamp);
       this.freedPages += recordStore.pages.freedCount - before;
@@ -198,7 +199,7 @@ export class CollectorStep {
   }
 
   /** Like `#write`. The new head ranks just above the old one, so a hinted write that would have won still wins. */
-  #rewrite(garbage: Garbage, work: () => void): void {
+  #rewrite(garbage: GarbageEntry, work: () => void): void {
     const { running } = this.#parts.recordStore;
     this.#write(garbage, () => {
       running.sentStamp = 1;
@@ -210,7 +211,7 @@ export class CollectorStep {
     });
   }
 
-  #write({ db, id }: Garbage, work: () => void): void {
+  #write({ db, id }: GarbageEntry, work: () => void): void {
     this.#scope()?.write(db, id.position, work);
   }
 
@@ -221,7 +222,7 @@ export class CollectorStep {
       try {
         return await work();
       } catch (error) {
-        if (error !== NEEDS_LOAD) throw error;
+        if (error !== NEEDS_DISK_ERROR) throw error;
       }
       await engine.load([recordStore.pages.takeMissed() ?? this.#headKey], this.#record);
     }

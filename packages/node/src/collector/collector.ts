@@ -12,16 +12,16 @@
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { type KeyRange, pageBucketOf } from '@torc/storage/key';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
-import { standaloneScope } from '../expiry/expiry-scope.ts';
+import { standaloneExpiryScope } from '../expiry/expiry-scope.ts';
 import { type Pacer, SLICE_MS } from '../pacing/pacer.ts';
-import type { Garbage, GarbageQueue } from '../store/collections/garbage-queue.ts';
+import type { GarbageEntry, GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { sleep } from '../time/sleep.ts';
 import { type CollectorScope, standaloneCollectorScope } from './collector-scope.ts';
-import { CollectorStep, type StepEnd, type StepParts } from './collector-step.ts';
+import { CollectorStep, type StepResult, type CollectorStepParts } from './collector-step.ts';
 import { discardDamagedPages } from './damaged-pages.ts';
-import { OwnerSweep } from './owner-sweep.ts';
+import { OwnerPageSweep } from './owner-page-sweep.ts';
 
 /** The delay before a round, which lets the frees of many deletes share a sync. */
 const DELAY_MS = 100;
@@ -40,18 +40,18 @@ const SLICE_WORK = 1024;
 /** A slice may be this many times longer while the collector is behind the creation of pages. */
 const HURRY_FACTOR = 8;
 
-export interface CollectorFigures {
+export interface CollectorStats {
   readonly freedPages: number;
   readonly queuedCollections: number;
 }
 
-type CollectorParts = StepParts & { readonly pacer: Pacer; readonly buckets: readonly Bucket[] };
+type CollectorParts = CollectorStepParts & { readonly pacer: Pacer; readonly buckets: readonly Bucket[] };
 
 export class Collector {
   readonly garbage: GarbageQueue;
   readonly #parts: CollectorParts;
   readonly #step: CollectorStep;
-  readonly #sweep: OwnerSweep;
+  readonly #sweep: OwnerPageSweep;
   readonly #skipsSweeps: boolean;
   #scope: CollectorScope;
   #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
@@ -65,13 +65,13 @@ export class Collector {
 
   constructor(parts: CollectorParts) {
     this.#parts = parts;
-    this.#scope = standaloneCollectorScope(parts.buckets, standaloneScope(parts.engine, parts.expirer));
+    this.#scope = standaloneCollectorScope(parts.buckets, standaloneExpiryScope(parts.engine, parts.expirer));
     this.garbage = parts.recordStore.garbage;
     this.garbage.onAdd = () => this.#wake();
     this.garbage.onNewId = () => this.#scheduleSweep();
     parts.holds.onAbandoned = (db, id) => this.garbage.add(db, id);
     this.#step = new CollectorStep(parts, () => (this.#isClosed() ? undefined : this.#scope));
-    this.#sweep = new OwnerSweep(parts.engine, this.garbage);
+    this.#sweep = new OwnerPageSweep(parts.engine, this.garbage);
     this.#skipsSweeps = parts.ports.probe.planted('collector-does-not-sweep');
   }
 
@@ -80,7 +80,7 @@ export class Collector {
     return this.#state !== 'busy';
   }
 
-  get figures(): CollectorFigures {
+  get figures(): CollectorStats {
     return { freedPages: this.#step.freedPages, queuedCollections: this.garbage.size };
   }
 
@@ -136,7 +136,7 @@ export class Collector {
     this.#state = 'busy';
     this.#matchedPages = this.garbage.createdPages;
     this.#roundTimer = clock.setTimer(this.#hasFailed ? RETRY_MS : DELAY_MS, () => {
-      this.#round = runAside(clock, this.#runRound());
+      this.#round = runInBackground(clock, this.#runRound());
     });
   }
 
@@ -176,7 +176,7 @@ export class Collector {
     return hasProgressed && !this.#mustWait() && !this.#isClosed();
   }
 
-  async #runStep(entry: Garbage): Promise<StepEnd> {
+  async #runStep(entry: GarbageEntry): Promise<StepResult> {
     const step = this.#step;
     const before = step.freedPages;
     const end = await this.#attempt(() => step.run(entry).catch((error: unknown) => this.#afterFailure(entry, error)));
@@ -185,7 +185,7 @@ export class Collector {
     return end;
   }
 
-  async #afterFailure(entry: Garbage, error: unknown): Promise<StepEnd> {
+  async #afterFailure(entry: GarbageEntry, error: unknown): Promise<StepResult> {
     if (!(error instanceof DamageError) || this.#scope.hasReplicas || this.#isClosed()) throw error;
     this.#step.lister.close();
     return (await discardDamagedPages(this.#parts, entry, error, () => this.#isClosed())) ? 'more' : 'done';
@@ -207,7 +207,7 @@ export class Collector {
   /** On a full disk the memtables cannot be flushed, so the collector does not wait for that. */
   #mustWait(): boolean {
     const { engine } = this.#parts;
-    return this.#hasFailed || (engine.isFull ? engine.isOverrun : engine.isMemoryFull);
+    return this.#hasFailed || (engine.isFull ? engine.isOverHardLimit : engine.isMemoryFull);
   }
 
   /** Counts the work of a step, and waits for the next time slice when the current one is used up. */

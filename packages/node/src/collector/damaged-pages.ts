@@ -7,28 +7,28 @@
  * no head has the collection's id. A head can get an id only from another head, so that state is final.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerType, winnerValueAt } from '@torc/base/record/single';
-import { idIn } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_PAGE } from '@torc/collections/pages/page-store';
-import { discardDamageWithin, markDamage } from '@torc/storage/care/damage';
+import { winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
+import { readCollectionId } from '@torc/collections/pages/head';
+import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { discardDamageWithin, markDamage } from '@torc/storage/maintenance/damage';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import { ScanBlocks } from '@torc/storage/read/scan-blocks';
-import { type Garbage, isHead } from '../store/collections/garbage-queue.ts';
+import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
+import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
 import { rangeOfPages } from '../store/collections/page-key.ts';
 import { bucketRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
-import type { StepParts } from './collector-step.ts';
+import type { CollectorStepParts } from './collector-step.ts';
 
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-type Parts = Pick<StepParts, 'engine' | 'holds' | 'recordStore'>;
+type Parts = Pick<CollectorStepParts, 'engine' | 'holds' | 'recordStore'>;
 
 /** Handles the error of a step on `garbage`. Resolves to whether another step may get further. */
 export async function discardDamagedPages(
   parts: Parts,
-  garbage: Garbage,
+  garbage: GarbageEntry,
   error: DamageError,
   isClosed: () => boolean,
 ): Promise<boolean> {
@@ -36,7 +36,7 @@ export async function discardDamagedPages(
   const { db, id } = garbage;
   await markDamage(engine, error);
   if (isClosed() || holds.building.has(id.stamp)) return false;
-  engine.settleNow();
+  engine.commitOrThrow();
   const owner = ownerOf(parts, garbage);
   const mayHaveHead = owner === undefined ? await anyHeadHas(parts, garbage, isClosed) : headHas(parts, owner, id);
   if (mayHaveHead || isClosed()) return false;
@@ -45,10 +45,10 @@ export async function discardDamagedPages(
 }
 
 /** Returns the key that the owner page names, or `undefined` if that page is missing or damaged. */
-function ownerOf({ engine, recordStore }: Parts, { db, id }: Garbage): EngineKey | undefined {
+function ownerOf({ engine, recordStore }: Parts, { db, id }: GarbageEntry): EngineKey | undefined {
   try {
-    const page = engine.withLoaded(() => recordStore.pages.read(db, id, OWNER_PAGE, true));
-    return page && new EngineKey().aim(db, page.bytes, page.start + 1, page.end);
+    const page = engine.withLoaded(() => recordStore.pages.read(db, id, OWNER_PAGE_NUMBER, true));
+    return page && new EngineKey().pointAt(db, page.bytes, page.start + 1, page.end);
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
     return undefined;
@@ -61,14 +61,14 @@ function headHas({ engine }: Parts, key: EngineKey, id: CollectionId): boolean {
 }
 
 /** Searches the whole database. Rejects with a `DamageError` if some of its keys cannot be read. */
-async function anyHeadHas({ engine }: Parts, { db, id }: Garbage, isClosed: () => boolean): Promise<boolean> {
+async function anyHeadHas({ engine }: Parts, { db, id }: GarbageEntry, isClosed: () => boolean): Promise<boolean> {
   const snapshot = engine.snapshots.take();
   try {
     const walk = new RecordWalk(
       engine,
       snapshot,
       bucketRange(db),
-      new ScanBlocks(engine.parts.blocks, engine.parts.compressor),
+      new ScanBlockSource(engine.parts.blocks, engine.parts.compressor),
     );
     let count = 0;
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
@@ -83,6 +83,8 @@ async function anyHeadHas({ engine }: Parts, { db, id }: Garbage, isClosed: () =
 }
 
 function hasId(record: Uint8Array, start: number, { actor, stamp }: CollectionId): boolean {
-  const found = isHead(winnerType(record, start)) ? idIn(record, winnerValueAt(record, start)) : undefined;
+  const found = isCollectionHead(winnerType(record, start))
+    ? readCollectionId(record, winnerValueOffset(record, start))
+    : undefined;
   return found?.stamp === stamp && found.actor === actor;
 }

@@ -1,12 +1,12 @@
 /** The collector in a ring: a node frees the pages of the partitions that it leads, by replicated entries. */
 import { assert } from '@torc/base/assert';
 import type { ExpiryScope } from '../expiry/expiry-scope.ts';
-import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
 import type { CollectorScope } from './collector-scope.ts';
 
 interface LeaderParts {
-  readonly leaders: LeaderRing;
+  readonly leaders: ReplicationHost;
   readonly router: Router;
 }
 

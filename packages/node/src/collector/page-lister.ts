@@ -3,7 +3,7 @@
  * collections, for as long as nothing but their frees is written.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/single';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { Engine } from '@torc/storage/engine';
 import { pageBucketOf } from '@torc/storage/key';
@@ -41,7 +41,7 @@ export class PageLister {
     }
     // The shared cursor reads beyond the last page, so the damage may belong to the next collection.
     this.close();
-    const view = this.#engine.snapshots.takeLoose();
+    const view = this.#engine.snapshots.takeUncommitted();
     try {
       return await this.#listWith(new RecordWalk(this.#engine, view, rangeOfPages(db, id)), db, id, first);
     } finally {
@@ -78,7 +78,7 @@ export class PageLister {
     const engine = this.#engine;
     if (this.#open?.db === db && this.#currentAt === engine.publishedRecords) return this.#open.walk;
     this.close();
-    const view = engine.snapshots.takeLoose();
+    const view = engine.snapshots.takeUncommitted();
     this.#open = { db, view, walk: new RecordWalk(engine, view, bucketRange(pageBucketOf(db))) };
     this.#currentAt = engine.publishedRecords;
     return this.#open.walk;

@@ -1,29 +1,29 @@
 /** Collects from all members what they store in each database, and answers their requests for the same. */
 import type { Disk } from '@torc/base/ports/disk';
-import { DATABASES } from '@torc/base/ports/transport';
+import { FEATURE_DATABASES } from '@torc/base/ports/transport';
 import { pageBucketOf } from '@torc/storage/key';
-import { STATE_STORE_ID } from '@torc/storage/state-names';
-import type { Databases } from '@torc/wire/peer/database-messages';
+import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
+import type { DatabaseStatsReply } from '@torc/wire/peer/database-messages';
 import type { Collector } from '../collector/collector.ts';
 import { freeBytesOf } from '../free-bytes.ts';
-import { type Answer, refused } from '../peers/peer-request.ts';
-import type { LeaderRing } from '../replication/leader-ring.ts';
-import type { Needs } from '../shared-parts.ts';
+import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { Dependencies } from '../shared-parts.ts';
 import { bucketRange } from '../store/ranges.ts';
-import { storedDatabase } from './stored-databases.ts';
+import { storedDatabaseSize } from './stored-databases.ts';
 
 const TIMEOUT_MS = 1000;
 
-export interface DatabaseSurveyParts extends Needs<'clock' | 'engine' | 'peers' | 'ring'> {
+export interface DatabaseSurveyParts extends Dependencies<'clock' | 'engine' | 'peers' | 'ring'> {
   readonly collector: Pick<Collector, 'isIdle' | 'sweepSoon'>;
   readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly leaders: Pick<LeaderRing, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
+  readonly leaders: Pick<ReplicationHost, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
 
-export type DatabaseReport = Pick<Databases, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'>;
+export type DatabaseReport = Pick<DatabaseStatsReply, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'>;
 
 /** With `too-old`, the member runs a release without unsharded databases. */
-export type NoReport = 'unreachable' | 'not-ready' | 'too-old';
+export type NoReportReason = 'unreachable' | 'not-ready' | 'too-old';
 
 export class DatabaseSurvey {
   readonly #parts: DatabaseSurveyParts;
@@ -39,28 +39,28 @@ export class DatabaseSurvey {
   }
 
   /** Asks every member, including this one. The result is keyed by numeric node id. */
-  async collect(): Promise<ReadonlyMap<number, DatabaseReport | NoReport>> {
+  async collect(): Promise<ReadonlyMap<number, DatabaseReport | NoReportReason>> {
     const { members } = this.#parts.ring.topology;
     return new Map(await Promise.all(members.map(async ({ actor }) => [actor, await this.#ask(actor)] as const)));
   }
 
-  async #ask(actor: number): Promise<DatabaseReport | NoReport> {
+  async #ask(actor: number): Promise<DatabaseReport | NoReportReason> {
     const { clock, peers, ring } = this.#parts;
     const isPeer = actor !== ring.actor;
     if (isPeer && (!peers.isConnected(actor) || peers.isDown(actor))) return 'unreachable';
-    if (isPeer && !peers.hasFeature(actor, DATABASES)) return 'too-old';
+    if (isPeer && !peers.hasFeature(actor, FEATURE_DATABASES)) return 'too-old';
     const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
     const answer = isPeer ? await peers.ask(actor, { kind: 'ask-databases' }, deadlineMs) : this.#answer();
     if (typeof answer === 'string') return 'unreachable';
     return answer.kind === 'databases' ? answer : 'not-ready';
   }
 
-  #answer(): Answer {
+  #answer(): ReplyBody {
     const { collector, engine, leaders } = this.#parts;
     if (leaders.trusted === undefined)
-      return refused('rebuilding', 'this node has not verified its data with its peers yet');
+      return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
     const { epoch, databases } = leaders.partitions;
-    const stored = databases.map((db) => storedDatabase(engine, db));
+    const stored = databases.map((db) => storedDatabaseSize(engine, db));
     // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
     const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
     if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => bucketRange(pageBucketOf(db))));

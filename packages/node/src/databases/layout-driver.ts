@@ -8,25 +8,25 @@ import type { Timer } from '@torc/base/ports/clock';
 import {
   type LayoutStep,
   nextLayoutStep,
-  withAttempt,
-  withoutAttempt,
+  withSwitchAttempt,
+  withoutSwitchAttempt,
   withStagingClass,
-  withSwitch,
+  withCompletedSwitch,
 } from '@torc/cluster/moves/layout-steps';
 import {
-  attemptOf,
+  switchAttemptOf,
   hasStagingClass,
   layoutRequestsOf,
-  type Switch,
+  type LayoutSwitch,
   type SwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { TopologyChange, TopologyChanges } from '../membership/topology-changes.ts';
-import type { Needs } from '../shared-parts.ts';
-import type { SwitchParticipant } from './switch-participant.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import type { LayoutSwitchParticipant } from './layout-switch-participant.ts';
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const CHECK_MS = 1000;
 const PROPOSE_MS = 2000;
 
@@ -37,11 +37,11 @@ const ATTEMPT_MS = 500;
 const ABANDONED_MS = 1000;
 
 /** The delay after a failed attempt. It doubles with each further one, because every attempt pauses clients. */
-const BACKOFF_MS = { first: 1000, most: 16_000 };
+const BACKOFF_MS = { first: 1000, max: 16_000 };
 
-export interface LayoutDriverParts extends Needs<'clock' | 'probe' | 'ring'> {
+export interface LayoutDriverParts extends Dependencies<'clock' | 'probe' | 'ring'> {
   readonly changes: TopologyChanges;
-  readonly participant: SwitchParticipant;
+  readonly participant: LayoutSwitchParticipant;
 }
 
 export class LayoutDriver {
@@ -61,13 +61,13 @@ export class LayoutDriver {
   begin(): void {
     const { clock, ring } = this.#parts;
     if (this.#timer !== undefined || this.#isClosed || !hasWork(ring.topology)) return;
-    this.#timer = clock.setTimer(LOOK_MS, () => {
+    this.#timer = clock.setTimer(POLL_MS, () => {
       this.#timer = undefined;
       this.begin();
       if (this.#isBusy) return;
       this.#isBusy = true;
-      const done = this.#look().finally(() => (this.#isBusy = false));
-      void runAside(clock, done);
+      const done = this.#advance().finally(() => (this.#isBusy = false));
+      void runInBackground(clock, done);
     });
   }
 
@@ -77,20 +77,20 @@ export class LayoutDriver {
   }
 
   /** Returns the reason why some member cannot take part in a switch at all, if there is one. */
-  get absence(): string | undefined {
-    return this.#parts.participant.absence;
+  get unavailableReason(): string | undefined {
+    return this.#parts.participant.unavailableReason;
   }
 
   /** Returns the reason why the next switch cannot be attempted now, if there is one. */
-  check({ db, to }: Switch): Promise<string | undefined> {
+  check({ db, to }: LayoutSwitch): Promise<string | undefined> {
     const { clock, participant, ring } = this.#parts;
     return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + CHECK_MS);
   }
 
-  async #look(): Promise<void> {
+  async #advance(): Promise<void> {
     const { changes, clock, ring } = this.#parts;
-    const attempt = attemptOf(ring.topology);
-    if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#giveUp(attempt) : undefined;
+    const attempt = switchAttemptOf(ring.topology);
+    if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#abort(attempt) : undefined;
     const step = changes.isLeading ? nextLayoutStep(ring.topology) : undefined;
     if (step === undefined) return;
     if (step.kind === 'edit') {
@@ -112,20 +112,20 @@ export class LayoutDriver {
     return changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor));
   }
 
-  async #attempt(change: Switch): Promise<void> {
+  async #attempt(change: LayoutSwitch): Promise<void> {
     const { clock, probe, ring } = this.#parts;
-    await this.#propose((now) => (isSwitch(nextLayoutStep(now), change) ? withAttempt(now, change) : undefined));
-    const attempt = attemptOf(ring.topology);
+    await this.#propose((now) => (isSwitch(nextLayoutStep(now), change) ? withSwitchAttempt(now, change) : undefined));
+    const attempt = switchAttemptOf(ring.topology);
     if (attempt === undefined) return;
     if (await this.#prepare(attempt)) {
-      await this.#propose((now) => (now.epoch === attempt.epoch ? withSwitch(now) : undefined));
-      if (attemptOf(ring.topology) === undefined) {
+      await this.#propose((now) => (now.epoch === attempt.epoch ? withCompletedSwitch(now) : undefined));
+      if (switchAttemptOf(ring.topology) === undefined) {
         this.#failures = 0;
         return probe.reached('layout: an attempt passed all steps');
       }
     }
-    await this.#giveUp(attempt);
-    this.#nextAttemptMs = clock.monotonicMs() + Math.min(BACKOFF_MS.first * 2 ** this.#failures, BACKOFF_MS.most);
+    await this.#abort(attempt);
+    this.#nextAttemptMs = clock.monotonicMs() + Math.min(BACKOFF_MS.first * 2 ** this.#failures, BACKOFF_MS.max);
     this.#failures += 1;
   }
 
@@ -138,9 +138,9 @@ export class LayoutDriver {
     return true;
   }
 
-  #giveUp({ epoch }: SwitchAttempt): Promise<void> {
+  #abort({ epoch }: SwitchAttempt): Promise<void> {
     this.#parts.probe.reached('layout: an attempt was given up');
-    return this.#propose((now) => (attemptOf(now)?.epoch === epoch ? withoutAttempt(now) : undefined));
+    return this.#propose((now) => (switchAttemptOf(now)?.epoch === epoch ? withoutSwitchAttempt(now) : undefined));
   }
 
   async #propose(change: TopologyChange): Promise<void> {
@@ -150,9 +150,9 @@ export class LayoutDriver {
 }
 
 function hasWork(topology: Topology): boolean {
-  return layoutRequestsOf(topology).length > 0 || attemptOf(topology) !== undefined || hasStagingClass(topology);
+  return layoutRequestsOf(topology).length > 0 || switchAttemptOf(topology) !== undefined || hasStagingClass(topology);
 }
 
-function isSwitch(step: LayoutStep | undefined, { db, to }: Switch): boolean {
+function isSwitch(step: LayoutStep | undefined, { db, to }: LayoutSwitch): boolean {
   return step?.kind === 'switch' && step.db === db && step.to === to;
 }

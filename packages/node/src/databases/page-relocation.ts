@@ -10,15 +10,15 @@
  */
 import { DamageError } from '@torc/base/errors';
 import { slotOf } from '@torc/base/position';
-import { winnerIsTombstone, winnerType, winnerValueAt, winnerValueBytes } from '@torc/base/record/single';
-import { idIn } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { winnerIsTombstone, winnerType, winnerValueOffset, winnerValueBytes } from '@torc/base/record/encoded-record';
+import { readCollectionId } from '@torc/collections/pages/head';
+import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { EngineKey, pageBucketOf } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import { failAside } from '@torc/storage/run-aside';
-import type { LeaderRing } from '../replication/leader-ring.ts';
+import { handleBackgroundError } from '@torc/storage/background-errors';
+import type { ReplicationHost } from '../replication/replication-host.ts';
 import { isUnsharded } from '../request.ts';
-import { isHead } from '../store/collections/garbage-queue.ts';
+import { isCollectionHead } from '../store/collections/garbage-queue.ts';
 import { idOfPage, keyAfterPages, numberOfPage } from '../store/collections/page-key.ts';
 import { bucketRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
@@ -42,7 +42,7 @@ const OBSTACLES = {
 } as const;
 
 export interface PageRelocationParts extends RelocationParts {
-  readonly leaders: Pick<LeaderRing, 'partitions' | 'trusted'>;
+  readonly leaders: Pick<ReplicationHost, 'partitions' | 'trusted'>;
   /** Whether the database is unsharded, and a change to sharded has been requested. */
   isPending(db: number): boolean;
 }
@@ -116,7 +116,7 @@ export class PageRelocation {
     this.#passes.set(db, pass);
     node.whileOpen(this.#run(pass)).catch((error: unknown) => {
       if (error instanceof DamageError) pass.state = 'damaged';
-      else failAside(parts.ports.clock, error);
+      else handleBackgroundError(parts.ports.clock, error);
       parts.ports.clock.setTimer(RESTART_MS, () => this.#isCurrent(pass) && this.#passes.delete(db));
     });
     return pass;
@@ -141,7 +141,7 @@ export class PageRelocation {
   /** Reads the next owner pages. Returns the key at which to continue, or `undefined` at the end. */
   async #list(db: number, from: Uint8Array, misplaced: Misplaced[]): Promise<Uint8Array | undefined> {
     const { engine } = this.#host.node;
-    const view = engine.snapshots.takeLoose();
+    const view = engine.snapshots.takeUncommitted();
     try {
       const walk = new RecordWalk(engine, view, { ...bucketRange(pageBucketOf(db)), from });
       let next = from;
@@ -175,15 +175,17 @@ export class PageRelocation {
     const { engine } = this.#host.node;
     if (!engine.withLoaded(() => engine.read(key, this.#record))) return false;
     const { bytes, start } = this.#record;
-    const headId = isHead(winnerType(bytes, start)) ? idIn(bytes, winnerValueAt(bytes, start)) : undefined;
+    const headId = isCollectionHead(winnerType(bytes, start))
+      ? readCollectionId(bytes, winnerValueOffset(bytes, start))
+      : undefined;
     return headId?.stamp === id.stamp && headId.actor === id.actor;
   }
 }
 
 /** Returns the key that the current record names, if it is an owner page: a kind byte, followed by the key. */
 function ownerOf(db: number, { key, recordBytes, recordStart }: RecordWalk): EngineKey | undefined {
-  if (numberOfPage(key) !== OWNER_PAGE || winnerIsTombstone(recordBytes, recordStart)) return undefined;
-  const start = winnerValueAt(recordBytes, recordStart);
+  if (numberOfPage(key) !== OWNER_PAGE_NUMBER || winnerIsTombstone(recordBytes, recordStart)) return undefined;
+  const start = winnerValueOffset(recordBytes, recordStart);
   const bytes = recordBytes.slice(start + 1, start + winnerValueBytes(recordBytes, recordStart));
-  return new EngineKey().aim(db, bytes, 0, bytes.length);
+  return new EngineKey().pointAt(db, bytes, 0, bytes.length);
 }

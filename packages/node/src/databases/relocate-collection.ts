@@ -10,14 +10,14 @@ import { copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
-import type { Hold } from '../store/hold.ts';
-import { type BuildingNode, PageBuilder } from '../store/page-builder.ts';
+import type { KeyHold } from '../store/key-hold.ts';
+import { type PageBuilderHost, PageBuilder } from '../store/page-builder.ts';
 import { ReadView } from '../store/views.ts';
 
 const SLICE_PAGES = 256;
 
 export interface RelocationParts {
-  readonly node: BuildingNode & { whileOpen<T>(work: Promise<T>): Promise<T> };
+  readonly node: PageBuilderHost & { whileOpen<T>(work: Promise<T>): Promise<T> };
   readonly parts: Pick<NodeParts, 'collector' | 'holds' | 'ports' | 'recordStore'>;
 }
 
@@ -35,7 +35,7 @@ export async function relocateCollection(host: RelocationParts, partition: numbe
   }
 }
 
-async function copyInSlices({ node, parts }: RelocationParts, hold: Hold, key: EngineKey): Promise<void> {
+async function copyInSlices({ node, parts }: RelocationParts, hold: KeyHold, key: EngineKey): Promise<void> {
   const { clock, probe } = parts.ports;
   const isTiny = probe.cruel('tiny-slices');
   const builder = new PageBuilder(node, clock, hold, isTiny);
@@ -56,7 +56,7 @@ async function copyInSlices({ node, parts }: RelocationParts, hold: Hold, key: E
   }
 }
 
-function* copySteps({ keyspace }: Hold, { bucket, bytes, start, end, position }: EngineKey): Generator<void> {
+function* copySteps({ keyspace }: KeyHold, { bucket, bytes, start, end, position }: EngineKey): Generator<void> {
   const view = new ReadView();
   const source = keyspace.openCollection(bucket, bytes, start, end, view);
   const identity = source?.head.identity;
@@ -66,7 +66,7 @@ function* copySteps({ keyspace }: Hold, { bucket, bytes, start, end, position }:
   yield* copyPages(source, keyspace.newCollection(bucket, bytes, start, end, shape));
 }
 
-function replaceHead({ node, parts: { recordStore } }: RelocationParts, hold: Hold, key: EngineKey): void {
+function replaceHead({ node, parts: { recordStore } }: RelocationParts, hold: KeyHold, key: EngineKey): void {
   const { running, stampAliases } = recordStore;
   node.engine.withLoaded(() => {
     const before = recordStore.stampOf(key);

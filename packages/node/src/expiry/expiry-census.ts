@@ -4,8 +4,8 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { winnerIsTombstone } from '@torc/base/record/single';
-import { runAside } from '@torc/storage/run-aside';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
 import { keyExpiryIn } from '../store/expiry-watch.ts';
 import { bucketRange } from '../store/ranges.ts';
@@ -71,7 +71,7 @@ export class ExpiryCensus {
       else if (sample?.isLarge !== true) {
         if (sample?.writes !== writeMark(engine)) awaited.push(this.#renew(db));
       } else if (ports.clock.monotonicMs() - sample.takenAtMs >= LARGE_INTERVAL_MS) {
-        void runAside(ports.clock, this.#renew(db));
+        void runInBackground(ports.clock, this.#renew(db));
       }
     }
     if (awaited.length === 0) return undefined;
@@ -92,7 +92,7 @@ export class ExpiryCensus {
     const begun = { takenAtMs: ports.clock.monotonicMs(), writes: writeMark(engine) };
     const sample: Sample = { ...begun, isLarge: false, keys: 0, expiring: 0, expirySumMs: 0 };
     // An exact snapshot would first sync the commit log, and block the node for as long as a slow disk takes.
-    const snapshot = engine.snapshots.takeLoose();
+    const snapshot = engine.snapshots.takeUncommitted();
     let [records, sizeBytes] = [0, 0];
     try {
       const walk = new RecordWalk(engine, snapshot, bucketRange(db));

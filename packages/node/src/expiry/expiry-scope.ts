@@ -32,7 +32,7 @@ export interface ExpiryScope {
  * Background expiry for a standalone node, which expires all client keys by its own clock. The time by which keys are
  * expired is first saved to disk, so that the node's expiry clock cannot go back before that time after a restart.
  */
-export function standaloneScope(engine: Engine, expirer: Expirer): ExpiryScope {
+export function standaloneExpiryScope(engine: Engine, expirer: Expirer): ExpiryScope {
   return {
     canGrow: false,
     refresh: () => [],

@@ -11,13 +11,13 @@
 import { DamageError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { EngineKey } from '@torc/storage/key';
-import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
 import { sleep } from '../time/sleep.ts';
-import { type ExpiryScope, standaloneScope } from './expiry-scope.ts';
+import { type ExpiryScope, standaloneExpiryScope } from './expiry-scope.ts';
 
 /** Pause between two rounds of deleting expired keys. */
 const INTERVAL_MS = 500;
@@ -56,7 +56,7 @@ export class ExpirySweep {
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
-    this.#scope = standaloneScope(parts.engine, parts.expirer);
+    this.#scope = standaloneExpiryScope(parts.engine, parts.expirer);
     // Resume expiry before each batch of writes, because any batch may add a value with an expiry.
     parts.engine.beforeBatch(() => this.#wake());
   }
@@ -96,7 +96,7 @@ export class ExpirySweep {
     const { clock } = this.#parts.ports;
     this.#timer = clock.setTimer(delayMs, () => {
       const round = this.#run().finally(() => this.#scheduleNext());
-      void runAside(clock, round);
+      void runInBackground(clock, round);
     });
   }
 
@@ -126,7 +126,7 @@ export class ExpirySweep {
       this.#isIncomplete = true;
       throw error;
     });
-    await (this.#round = runAside(ports.clock, sweep));
+    await (this.#round = runInBackground(ports.clock, sweep));
   }
 
   async #sweep(scope: ExpiryScope, cutoffMs: number): Promise<void> {
@@ -136,7 +136,7 @@ export class ExpirySweep {
     this.#sliceBeganMs = ports.clock.monotonicMs();
     for await (const keys of engine.parts.expiries.search({ cutoffMs, owns })) {
       for (const key of keys) {
-        if (page.push(new EngineKey().aimAt(key, 0, key.length)) < PAGE_KEYS) continue;
+        if (page.push(new EngineKey().pointAtEncoded(key, 0, key.length)) < PAGE_KEYS) continue;
         await this.#expire(scope, page, cutoffMs);
         page = [];
         await this.#pace();
@@ -188,7 +188,7 @@ function runsWithoutLoad(work: () => void): boolean {
     work();
     return true;
   } catch (error) {
-    if (error !== NEEDS_LOAD) throw error;
+    if (error !== NEEDS_DISK_ERROR) throw error;
     return false;
   }
 }

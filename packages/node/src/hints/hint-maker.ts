@@ -20,17 +20,17 @@
 import { assert } from '@torc/base/assert';
 import { Refusal } from '@torc/base/errors';
 import { covers, type VersionVector } from '@torc/base/record/version-vector';
-import { encodedBytes } from '@torc/base/record/codec';
+import { encodedRecordBytes } from '@torc/base/record/codec';
 import { hintActorOf } from '@torc/base/record/dot';
 import { withoutLosingCollections } from '@torc/base/record/losing-collections';
-import { PRUNE_ABOVE_ENTRIES } from '@torc/base/record/prune';
+import { PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
-import { highestKnown, writeRecord } from '@torc/base/record/write';
+import { highestKnownStamp, recordAfterWrite } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { textOfKey } from '../replication/copies/hint-records.ts';
-import { requireFewSiblings } from '../store/sibling-limits.ts';
+import { textOfKey } from '../replication/replica-store/hint-records.ts';
+import { requireSiblingLimits } from '../store/sibling-limits.ts';
 import type { NextVersion } from '../store/views.ts';
 
 /**
@@ -46,7 +46,7 @@ export interface HintedWrite {
   /** The key's record, merged from the replicas and hints that were read. */
   readonly base: TorcRecord | undefined;
   /** Whether a complete replica on this node was among the sources that were merged into `base`. */
-  readonly hasCopy: boolean;
+  readonly hasCompleteReplica: boolean;
   /** The timestamp at which the command was sent to a leader, or 0 if no leader has received it. */
   readonly sentStamp: number;
 }
@@ -86,18 +86,18 @@ export class HintMaker {
     // The new timestamp must also exceed every timestamp that this node knows of, not only those in the record that was
     // read (`base`). An earlier write through this node may be missing from that record, and may have got its timestamp
     // from a peer's clock. The new write must still win against that earlier write.
-    const seen = { highest: Math.max(highestKnown(base, context), sentStamp, stamps.highest) };
+    const seen = { highest: Math.max(highestKnownStamp(base, context), sentStamp, stamps.highest) };
     stamps.prepare(seen);
     const dot = { actor: hintActorOf(identity.actor), stamp: stamps.next(seen) };
-    if (sentStamp > 0) return writeRecord(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
+    if (sentStamp > 0) return recordAfterWrite(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
     const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
-    const written = writeRecord(base, next.version(0), dot, options);
+    const written = recordAfterWrite(base, next.version(0), dot, options);
     const record = this.#carriesHeads ? written : withoutLosingCollections(written);
-    requireFewSiblings(record, encodedBytes(record), limits.siblings);
+    requireSiblingLimits(record, encodedRecordBytes(record), limits.siblings);
     if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
       return record;
     const newest = base.vector.findLast(({ actor }) => actor === dot.actor)?.upto ?? 0;
-    return writeRecord(undefined, next.version(0), dot, {
+    return recordAfterWrite(undefined, next.version(0), dot, {
       context,
       lineageFloor: Math.max(options.lineageFloor, newest),
     });
@@ -108,7 +108,7 @@ export class HintMaker {
    * this node's hinted writes as intervals of timestamps. If the newest interval ends at or after the returned
    * timestamp, it is extended to include the new write. Otherwise the write starts a new interval.
    */
-  #floorOf({ key, hasCopy }: HintedWrite, stamp: number): number {
+  #floorOf({ key, hasCompleteReplica }: HintedWrite, stamp: number): number {
     if (!this.keepsSiblings(key)) return 0;
     const text = textOfKey(key);
     const last = this.#lastStamps.get(text) ?? stamp;
@@ -116,7 +116,7 @@ export class HintMaker {
     // If this node has a replica, extend version vector intervals by the same rule as for ordinary writes. This is safe
     // because the record that was read includes all of this node's earlier hinted writes of the key. Each of them is
     // either still stored here as a hint, or has reached the local replica.
-    if (hasCopy) return this.#node.recordStore.lineageFloor;
+    if (hasCompleteReplica) return this.#node.recordStore.lineageFloor;
     if (this.#lastStamps.size >= REMEMBERED_KEYS) this.#lastStamps.clear();
     this.#lastStamps.set(text, stamp);
     return last;
@@ -133,7 +133,7 @@ export class HintMaker {
  */
 function mayBeUndone({ vector, siblings }: TorcRecord, context: VersionVector): boolean {
   return (
-    vector.length < PRUNE_ABOVE_ENTRIES &&
+    vector.length < PRUNE_THRESHOLD_ENTRIES &&
     siblings.some(({ dot }) => dot.actor < hintActorOf(0) && !covers(context, dot))
   );
 }

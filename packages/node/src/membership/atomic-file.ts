@@ -4,7 +4,7 @@
  */
 import type { Disk } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
-import { readSmallFile, removeIfThere, replaceSmallFile } from './small-file.ts';
+import { readSmallFile, removeIfExists, replaceSmallFile } from './small-file.ts';
 
 interface Waiting {
   readonly bytes: Uint8Array;
@@ -51,7 +51,7 @@ export class AtomicFile {
 
   /** Durably removes the file. Returns whether it existed. */
   remove(): boolean {
-    if (!removeIfThere(this.#disk, this.path)) return false;
+    if (!removeIfExists(this.#disk, this.path)) return false;
     this.#disk.syncDirectory(parentOf(this.path));
     return true;
   }

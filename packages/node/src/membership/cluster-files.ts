@@ -21,20 +21,20 @@ import type { Vote } from '@torc/cluster/agreement/messages';
 import { NO_VOTE } from '@torc/cluster/agreement/voter';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { HeardStarts } from './heard-starts.ts';
-import { OwnStarts } from './own-starts.ts';
+import { PeerBoots } from './peer-boots.ts';
+import { OwnBoots } from './own-boots.ts';
 import { AtomicFile } from './atomic-file.ts';
-import { storedTopology, TOPOLOGY_FILE } from './topology-file.ts';
+import { decodeTopologyFile, TOPOLOGY_FILE } from './topology-file.ts';
 
-export const STARTS_FILE = 'cluster/starts';
-export const HEARD_FILE = 'cluster/heard';
+export const OWN_BOOTS_FILE = 'cluster/starts';
+export const PEER_BOOTS_FILE = 'cluster/heard';
 /**
  * A file that marks the data directory as restored from a backup. Its content is ignored, so that an operator can
  * create it by hand in a disk snapshot.
  */
 const RESTORED_FILE = 'cluster/restored';
 /** The single byte written to a marker file, which is a file that signals a condition just by existing. */
-export const MARK: Uint8Array = Uint8Array.of(1);
+export const MARKER_FILE_CONTENT: Uint8Array = Uint8Array.of(1);
 
 export const VOTE_FILE = 'cluster/vote';
 
@@ -44,8 +44,8 @@ export interface ClusterFiles {
   readonly topologyFile: AtomicFile;
   readonly vote: Vote;
   readonly voteFile: AtomicFile;
-  readonly heard: HeardStarts;
-  readonly starts: OwnStarts;
+  readonly peerBoots: PeerBoots;
+  readonly ownBoots: OwnBoots;
   readonly marker: AtomicFile;
   /**
    * Whether this disk may have lost data: the marker file that records a loss already existed, or a file in `cluster/`
@@ -82,24 +82,24 @@ export async function openClusterFiles(
 ): Promise<ClusterFiles> {
   const topologyFile = new AtomicFile(disk, TOPOLOGY_FILE);
   const voteFile = new AtomicFile(disk, VOTE_FILE);
-  const heardFile = new AtomicFile(disk, HEARD_FILE);
-  const startsFile = new AtomicFile(disk, STARTS_FILE);
+  const peerBootsFile = new AtomicFile(disk, PEER_BOOTS_FILE);
+  const ownBootsFile = new AtomicFile(disk, OWN_BOOTS_FILE);
   const marker = new AtomicFile(disk, 'cluster/lacking');
   const restored = new AtomicFile(disk, RESTORED_FILE);
-  if (isCheckpoint) await restored.save(MARK);
+  if (isCheckpoint) await restored.save(MARKER_FILE_CONTENT);
   const isRestored = restored.read() !== undefined;
-  if (isRestored) heardFile.remove();
-  const stored = readable(salvage, () => storedTopology(topologyFile.read()));
-  const vote = readable(salvage, () => storedVote(voteFile.read()));
-  const heard = readable(salvage, () => new HeardStarts(heardFile));
-  const starts = readable(salvage, () => new OwnStarts(startsFile, actor));
+  if (isRestored) peerBootsFile.remove();
+  const stored = readable(salvage, () => decodeTopologyFile(topologyFile.read()));
+  const vote = readable(salvage, () => decodeVoteFile(voteFile.read()));
+  const peerBoots = readable(salvage, () => new PeerBoots(peerBootsFile));
+  const ownBoots = readable(salvage, () => new OwnBoots(ownBootsFile, actor));
   const wasMarked = marker.read() !== undefined;
-  const isMarked = wasMarked || [stored, vote, heard, starts].includes(undefined);
-  if (!wasMarked && (isMarked || salvage)) await marker.save(MARK);
+  const isMarked = wasMarked || [stored, vote, peerBoots, ownBoots].includes(undefined);
+  if (!wasMarked && (isMarked || salvage)) await marker.save(MARKER_FILE_CONTENT);
   if (vote === undefined) voteFile.remove();
-  if (heard === undefined) heardFile.remove();
-  if (starts === undefined) startsFile.remove();
-  else if (isRestored) await starts.clear();
+  if (peerBoots === undefined) peerBootsFile.remove();
+  if (ownBoots === undefined) ownBootsFile.remove();
+  else if (isRestored) await ownBoots.clear();
   // Remove the obsolete Merkle tree file, which older releases with leaderless replication wrote.
   new AtomicFile(disk, 'cluster/trees').remove();
   const topology = stored !== undefined && stored.epoch >= given.epoch ? stored : given;
@@ -112,8 +112,8 @@ export async function openClusterFiles(
     marker,
     isMarked,
     restored: isRestored ? restored : undefined,
-    heard: heard ?? new HeardStarts(heardFile),
-    starts: starts ?? new OwnStarts(startsFile, actor),
+    peerBoots: peerBoots ?? new PeerBoots(peerBootsFile),
+    ownBoots: ownBoots ?? new OwnBoots(ownBootsFile, actor),
   };
 }
 
@@ -131,7 +131,7 @@ function readable<T>(salvage: boolean, read: () => T): T | undefined {
  * Decodes `cluster/vote` (`docs/internals/formats/vote.md`). A missing file means that the member has never voted.
  * Throws a `DamageError`.
  */
-export function storedVote(bytes: Uint8Array | undefined): Vote {
+export function decodeVoteFile(bytes: Uint8Array | undefined): Vote {
   if (bytes === undefined) return NO_VOTE;
   try {
     return decodeVote(bytes);

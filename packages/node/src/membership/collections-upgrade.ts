@@ -6,12 +6,12 @@
  * 3. From then on, `Peers` refuses connections with nodes that lack the feature, and older releases cannot decode the
  *    topology.
  */
-import { COLLECTIONS } from '@torc/base/ports/transport';
-import { edited } from '@torc/cluster/topology/edits';
-import { isAgreed, type Member, type Topology } from '@torc/cluster/topology/topology';
-import { runAside } from '@torc/storage/run-aside';
-import type { Needs } from '../shared-parts.ts';
-import type { CollectionGate, GateKeeper } from '../store/collections/collection-gate.ts';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
+import { withNextEpoch } from '@torc/cluster/topology/edits';
+import { usesTopologyVoting, type Member, type Topology } from '@torc/cluster/topology/topology';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { Dependencies } from '../shared-parts.ts';
+import type { CollectionGate, CollectionGatePolicy } from '../store/collections/collection-gate.ts';
 import { sleep } from '../time/sleep.ts';
 import type { TopologyChanges } from './topology-changes.ts';
 
@@ -22,19 +22,22 @@ const PROPOSE_MS = 5000;
 const WAIT_MS = 2000;
 const POLL_MS = 20;
 
-export interface CollectionsUpgradeParts extends Needs<'clock' | 'probe' | 'ring' | 'peers'> {
+export interface CollectionsUpgradeParts extends Dependencies<'clock' | 'probe' | 'ring' | 'peers'> {
   readonly changes: TopologyChanges;
 }
 
 /** Returns the members that are not known to support collections, including those that have not connected yet. */
-export function unannouncedMembers({ members }: Topology, { peers, ring }: Needs<'ring' | 'peers'>): Member[] {
-  return members.filter(({ actor }) => actor !== ring.actor && !peers.knownFeatures.has(actor, COLLECTIONS));
+export function membersLackingCollections(
+  { members }: Topology,
+  { peers, ring }: Dependencies<'ring' | 'peers'>,
+): Member[] {
+  return members.filter(({ actor }) => actor !== ring.actor && !peers.knownFeatures.has(actor, FEATURE_COLLECTIONS));
 }
 
-export class CollectionsUpgrade implements GateKeeper {
+export class CollectionsUpgrade implements CollectionGatePolicy {
   readonly #parts: CollectionsUpgradeParts;
   readonly #ignoresAbsent: boolean;
-  #unannounced = Number.POSITIVE_INFINITY;
+  #lackingCount = Number.POSITIVE_INFINITY;
   #waitsUntilMs = 0;
   #isProposing = false;
 
@@ -56,8 +59,8 @@ export class CollectionsUpgrade implements GateKeeper {
 
   get refusal(): string {
     const { peers, ring } = this.#parts;
-    const [old] = peers.knownFeatures.lacking(COLLECTIONS);
-    const [absent] = unannouncedMembers(ring.topology, this.#parts);
+    const [old] = peers.knownFeatures.lacking(FEATURE_COLLECTIONS);
+    const [absent] = membersLackingCollections(ring.topology, this.#parts);
     const head = 'this ring stores only strings so far';
     if (old !== undefined) return `${head}, because member ${ring.nameOf(old)} runs an older release: upgrade it`;
     if (absent === undefined) return `${head}, because its members have not agreed on the upgrade yet: try again`;
@@ -66,29 +69,30 @@ export class CollectionsUpgrade implements GateKeeper {
 
   wait(): Promise<void> | undefined {
     const { clock, peers } = this.#parts;
-    this.#look();
+    this.#updateWaitDeadline();
     const isExpected =
-      peers.knownFeatures.lacking(COLLECTIONS).length === 0 && clock.monotonicMs() < this.#waitsUntilMs;
+      peers.knownFeatures.lacking(FEATURE_COLLECTIONS).length === 0 && clock.monotonicMs() < this.#waitsUntilMs;
     return isExpected && !peers.isClosed ? sleep(clock, POLL_MS) : undefined;
   }
 
-  #look(): void {
+  #updateWaitDeadline(): void {
     const { clock, ring } = this.#parts;
-    const { length } = unannouncedMembers(ring.topology, this.#parts);
-    if (length < this.#unannounced) this.#waitsUntilMs = clock.monotonicMs() + WAIT_MS;
-    this.#unannounced = length;
+    const { length } = membersLackingCollections(ring.topology, this.#parts);
+    if (length < this.#lackingCount) this.#waitsUntilMs = clock.monotonicMs() + WAIT_MS;
+    this.#lackingCount = length;
   }
 
   #round(): void {
     const { changes, clock, ring } = this.#parts;
     if (ring.topology.allowsCollections === true) return;
-    this.#look();
+    this.#updateWaitDeadline();
     // A new ring allows collections in the change that hands the topology over to the voters (`topology-editor.ts`).
-    if (this.#isProposing || !isAgreed(ring.topology) || !changes.isLeading || !this.#isDue(ring.topology)) return;
+    if (this.#isProposing || !usesTopologyVoting(ring.topology) || !changes.isLeading || !this.#isDue(ring.topology))
+      return;
     this.#isProposing = true;
     const allow = (now: Topology): Topology | undefined =>
-      this.#isDue(now) ? edited(now, { allowsCollections: true }) : undefined;
-    void runAside(
+      this.#isDue(now) ? withNextEpoch(now, { allowsCollections: true }) : undefined;
+    void runInBackground(
       clock,
       changes.propose(allow, clock.monotonicMs() + PROPOSE_MS).finally(() => {
         this.#isProposing = false;
@@ -98,7 +102,7 @@ export class CollectionsUpgrade implements GateKeeper {
 
   #isDue(topology: Topology): boolean {
     if (topology.allowsCollections === true) return false;
-    if (this.#ignoresAbsent) return this.#parts.peers.knownFeatures.lacking(COLLECTIONS).length === 0;
-    return unannouncedMembers(topology, this.#parts).length === 0;
+    if (this.#ignoresAbsent) return this.#parts.peers.knownFeatures.lacking(FEATURE_COLLECTIONS).length === 0;
+    return membersLackingCollections(topology, this.#parts).length === 0;
   }
 }

@@ -15,9 +15,9 @@
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { FUNCTIONS, USERS, USES } from '@torc/base/ports/transport';
-import { runAside } from '@torc/storage/run-aside';
-import { refused, type Answer } from '../peers/peer-request.ts';
+import { FEATURE_FUNCTIONS, FEATURE_USERS, FEATURE_DATABASE_USAGE } from '@torc/base/ports/transport';
+import { runInBackground } from '@torc/storage/background-errors';
+import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 
 const REPLY_MS = 2000;
@@ -34,9 +34,9 @@ interface Protocol {
 }
 
 const PROTOCOLS: Readonly<Record<DocumentName, Protocol>> = {
-  users: { feature: USERS, request: 'merge-users', reply: 'users-merged' },
-  functions: { feature: FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
-  uses: { feature: USES, request: 'merge-uses', reply: 'uses-merged' },
+  users: { feature: FEATURE_USERS, request: 'merge-users', reply: 'users-merged' },
+  functions: { feature: FEATURE_FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
+  uses: { feature: FEATURE_DATABASE_USAGE, request: 'merge-uses', reply: 'uses-merged' },
 };
 
 /** This node's copy of a document, which all members keep in sync. */
@@ -117,7 +117,7 @@ export class DocumentExchange {
       const exchanges = peers.map(async (actor) => {
         if ((await this.#exchange(actor)) && (replyCount += 1) === neededCount) resolve(true);
       });
-      void runAside(
+      void runInBackground(
         this.#parts.clock,
         Promise.all(exchanges).finally(() => resolve(false)),
       );
@@ -143,14 +143,14 @@ export class DocumentExchange {
   #onReached(actor: number): void {
     this.#confirmed.delete(actor);
     if (this.#parts.peers.hasFeature(actor, this.#protocol.feature) && this.#parts.replica.isEmpty !== true)
-      void runAside(this.#parts.clock, this.#exchange(actor));
+      void runInBackground(this.#parts.clock, this.#exchange(actor));
     else this.#noteTried(actor);
   }
 
-  async #serve(from: number, document: Uint8Array): Promise<Answer> {
+  async #serve(from: number, document: Uint8Array): Promise<ReplyBody> {
     const problem = await this.#take(from, document);
     if (problem !== undefined)
-      return refused(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
+      return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
     const { bytes } = this.#parts.replica;
     const kind = this.#protocol.reply;
     return isSame(bytes, document) ? { kind } : { kind, document: bytes };
@@ -217,7 +217,7 @@ export class DocumentExchange {
       this.#retry = undefined;
       for (const actor of this.#behind().filter((one) => !this.#retrying.has(one))) {
         this.#retrying.add(actor);
-        void runAside(
+        void runInBackground(
           clock,
           this.#exchange(actor).finally(() => this.#retrying.delete(actor)),
         );

@@ -11,10 +11,10 @@ import type { Disk } from '@torc/base/ports/disk';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import { hasUnshardedClass } from '@torc/cluster/topology/database-layout';
 import type { NewMember } from '@torc/cluster/topology/edits';
-import { canGrow, memberOf, TopologyError, type Topology } from '@torc/cluster/topology/topology';
+import { allowsMembershipChanges, memberOf, TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
-import { STARTS_FILE } from './cluster-files.ts';
+import { OWN_BOOTS_FILE } from './cluster-files.ts';
 import type { FirstLayouts } from './first-layouts.ts';
 import { firstTopology } from './first-topology.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } from './identity-file.ts';
@@ -34,7 +34,7 @@ export const REJOIN_ADVICE =
   'its data is no longer needed. To add it again, start it on an empty directory with --join HOST:PORT of a member, instead of --bootstrap, --expect and --peers';
 
 /** The layouts apply only if a new cluster is formed. Without them, all databases are sharded. */
-export interface Expected extends Partial<FirstLayouts> {
+export interface EnrolOptions extends Partial<FirstLayouts> {
   /** The name of the starting node. */
   readonly node: string;
   /** All members, this one included. */
@@ -55,14 +55,14 @@ export interface Expected extends Partial<FirstLayouts> {
   readonly partitionBits?: number;
 }
 
-export interface Enrolled {
+export interface EnrolResult {
   readonly identity: DirectoryIdentity;
   readonly topology: Topology;
 }
 
-export async function enrol(disk: Disk, expected: Expected): Promise<Enrolled> {
+export async function enrol(disk: Disk, expected: EnrolOptions): Promise<EnrolResult> {
   const found = identityOf(disk);
-  return found === undefined ? begin(disk, expected) : goOn(disk, expected, found);
+  return found === undefined ? enrolNew(disk, expected) : enrolReturning(disk, expected, found);
 }
 
 /** Initializes an unused directory for a node that a ring has admitted. `admission.topology` is encoded. */
@@ -70,17 +70,17 @@ export async function enrolAdmitted(
   disk: Disk,
   node: string,
   admission: { readonly actor: number; readonly topology: Uint8Array },
-): Promise<Enrolled> {
+): Promise<EnrolResult> {
   const first = decodeTopology(admission.topology);
   if (memberOf(first, admission.actor)?.id !== node) throw new MembershipError(`the ring has not admitted ${node}`);
-  return begin(disk, { node, members: [], clusterId: first.clusterId, first, mayFound: true });
+  return enrolNew(disk, { node, members: [], clusterId: first.clusterId, first, mayFound: true });
 }
 
 /** Throws if the stored topology shows that the node was removed from its ring. */
 export function requireNotRemoved(disk: Disk): void {
   const found = identityOf(disk);
   const topology = found && readTopology(disk);
-  if (found === undefined || topology?.clusterId !== found.clusterId || !canGrow(topology)) return;
+  if (found === undefined || topology?.clusterId !== found.clusterId || !allowsMembershipChanges(topology)) return;
   if (memberOf(topology, found.actor) !== undefined) return;
   throw new MembershipError(`${found.node} was removed from cluster ${found.clusterId}: ${REJOIN_ADVICE}`);
 }
@@ -91,14 +91,14 @@ export function requireNotRemoved(disk: Disk): void {
  */
 function identityOf(disk: Disk): DirectoryIdentity | undefined {
   const found = readIdentity(disk);
-  if (found === undefined && readSmallFile(disk, STARTS_FILE, 1) !== undefined) {
+  if (found === undefined && readSmallFile(disk, OWN_BOOTS_FILE, 1) !== undefined) {
     throw new DamageError(IDENTITY_FILE, 0, 'the file is missing, although a cluster member has used this directory');
   }
   return found;
 }
 
 /** Throws if the directory belongs to a cluster. Used when starting a standalone node. */
-export function requireNoMember(disk: Disk): void {
+export function requireStandaloneDirectory(disk: Disk): void {
   const found = identityOf(disk);
   if (found === undefined) return;
   throw new MembershipError(
@@ -107,7 +107,7 @@ export function requireNoMember(disk: Disk): void {
 }
 
 /** Throws if the directory cannot be used for a new member, because it belongs to one already or holds data. */
-export function requireUnused(disk: Disk): void {
+export function requireUnusedDirectory(disk: Disk): void {
   const found = identityOf(disk);
   if (found !== undefined) {
     throw new MembershipError(
@@ -119,13 +119,13 @@ export function requireUnused(disk: Disk): void {
   throw new MembershipError('the directory holds the data of a standalone node: a new member needs an empty directory');
 }
 
-async function begin(disk: Disk, expected: Expected): Promise<Enrolled> {
+async function enrolNew(disk: Disk, expected: EnrolOptions): Promise<EnrolResult> {
   const { node, clusterId, first, mayFound, keepsData = false } = expected;
   if (!mayFound) {
     throw new MembershipError('the directory belongs to no cluster: use --bootstrap to create a new cluster');
   }
-  const topology = first ?? founded(expected);
-  if (!keepsData || topology.members.length > 1) requireUnused(disk);
+  const topology = first ?? bootstrapTopology(expected);
+  if (!keepsData || topology.members.length > 1) requireUnusedDirectory(disk);
   const member = topology.members.find(({ id }) => id === node);
   if (member === undefined) throw new MembershipError(`the list of members does not include this node, ${node}`);
   const identity = { clusterId, node, actor: member.actor, boot: 1 };
@@ -134,7 +134,7 @@ async function begin(disk: Disk, expected: Expected): Promise<Enrolled> {
   return { identity, topology };
 }
 
-function founded(expected: Expected): Topology {
+function bootstrapTopology(expected: EnrolOptions): Topology {
   try {
     return firstTopology(expected.clusterId, expected.members, expected);
   } catch (error) {
@@ -143,7 +143,11 @@ function founded(expected: Expected): Topology {
   }
 }
 
-async function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIdentity): Promise<Enrolled> {
+async function enrolReturning(
+  disk: Disk,
+  { node, members }: EnrolOptions,
+  found: DirectoryIdentity,
+): Promise<EnrolResult> {
   if (found.node !== node) {
     throw new MembershipError(`the directory belongs to node ${found.node}, not to ${node}: check --node and --data`);
   }
@@ -167,7 +171,9 @@ async function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIde
   );
   // The configured member list must match the stored one, unless members may have joined or left since the ring was
   // created. A ring with unsharded databases can have a format that allows this before any member has changed.
-  const mayHaveChanged = hasUnshardedClass(topology) ? topology.changes?.length !== 0 : canGrow(topology);
+  const mayHaveChanged = hasUnshardedClass(topology)
+    ? topology.changes?.length !== 0
+    : allowsMembershipChanges(topology);
   if (named !== stored && !mayHaveChanged) {
     throw new MembershipError(
       `the given member list is ${String(named)}, but the members of the cluster are ${String(stored)}`,

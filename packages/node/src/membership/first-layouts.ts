@@ -2,9 +2,9 @@
  * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
  * once the ring has more members than replicas.
  */
-import { GROWING_DATABASE } from '@torc/cluster/topology/shard-on-growth';
+import { AUTO_SHARDED_DATABASE } from '@torc/cluster/topology/shard-on-growth';
 import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
-import { FIRST_COPIES } from './first-topology.ts';
+import { DEFAULT_REPLICATION_FACTOR } from './first-topology.ts';
 
 /** The layouts that an operator has chosen, as database numbers. */
 export interface LayoutPins {
@@ -27,13 +27,15 @@ export function firstLayouts(
 ): FirstLayouts {
   if (unsharded !== undefined) return { unsharded, shardsOnGrowth: false };
   const isSharded = ({ db, conflict }: Bucket): boolean =>
-    sharded.includes(db) || conflict === 'siblings' || (db === GROWING_DATABASE && memberCount > FIRST_COPIES);
+    sharded.includes(db) ||
+    conflict === 'siblings' ||
+    (db === AUTO_SHARDED_DATABASE && memberCount > DEFAULT_REPLICATION_FACTOR);
   const rest = buckets.filter((bucket) => !isSharded(bucket)).map(({ db }) => db);
-  return { unsharded: rest, shardsOnGrowth: rest.includes(GROWING_DATABASE) };
+  return { unsharded: rest, shardsOnGrowth: rest.includes(AUTO_SHARDED_DATABASE) };
 }
 
 /** Returns the reason why these pins contradict each other, if they do. */
-export function pinConflict({ sharded = [], unsharded = [] }: LayoutPins): string | undefined {
+export function layoutPinConflict({ sharded = [], unsharded = [] }: LayoutPins): string | undefined {
   const db = sharded.find((one) => unsharded.includes(one));
   return db === undefined
     ? undefined

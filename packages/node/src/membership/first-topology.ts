@@ -4,7 +4,7 @@
  * topology, and form a single cluster.
  */
 import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
-import { editsOf } from '@torc/cluster/placement/moves';
+import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
 import { withLayout } from '@torc/cluster/topology/database-layout';
 import {
@@ -25,16 +25,16 @@ export { UNSHARDED_PARTITIONS } from '@torc/cluster/topology/topology';
 
 /** The base-2 logarithm of a new cluster's default partition count (256). */
 const PARTITION_BITS = 8;
-export const FIRST_PARTITIONS: number = 2 ** PARTITION_BITS;
+export const DEFAULT_PARTITION_COUNT: number = 2 ** PARTITION_BITS;
 /**
  * The format version of a new cluster's first topology. This constant must never change, so that all releases encode
  * the first topology identically. The cluster upgrades to a newer format later, once all members support voting on
  * topology changes.
  */
 const FORMAT_NUMBER = 1;
-export const FIRST_COPIES = 3;
+export const DEFAULT_REPLICATION_FACTOR = 3;
 
-export interface FirstOptions {
+export interface FirstTopologyOptions {
   readonly buckets?: readonly Bucket[];
   /** The base-2 logarithm of the number of partitions. */
   readonly partitionBits?: number;
@@ -59,7 +59,7 @@ export function firstTopology(
     unsharded = [],
     shardsOnGrowth = false,
     isOneRelease = false,
-  }: FirstOptions = {},
+  }: FirstTopologyOptions = {},
 ): Topology {
   const [first, ...others] = members
     .map(({ id, host, rack, dc, weight }) => ({ id, host, rack, dc, weight }))
@@ -69,7 +69,7 @@ export function firstTopology(
     formatNumber: FORMAT_NUMBER,
     partitionBits,
     member: first as NewMember,
-    classes: [{ name: DEFAULT_CLASS, copies: FIRST_COPIES, copiesByDc: [] }],
+    classes: [{ name: DEFAULT_CLASS, replicaCount: DEFAULT_REPLICATION_FACTOR, replicaCountByDc: [] }],
     buckets: buckets.map((bucket) => ({ ...bucket, placementClass: DEFAULT_CLASS })),
   });
   for (const member of others) {
@@ -77,7 +77,7 @@ export function firstTopology(
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
   topology = setVoters(topology, votersAmong(topology.members.map(({ actor }) => actor)));
-  topology = changeReplicas(topology, editsOf(topology, planReplicas(topology)));
+  topology = changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
   // A sole founder may bring collections from its time as a standalone node.
   if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
   if (unsharded.length === 0) return topology;

@@ -1,14 +1,14 @@
 /** Connects the gossip state machine (`@torc/cluster/gossip`) to the node's connections, clock and topology. */
 import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
-import { isLater, unheardEntry } from '@torc/cluster/gossip/entries';
+import { hasLaterHeartbeat, initialEntry } from '@torc/cluster/gossip/entries';
 import { Gossip } from '@torc/cluster/gossip/gossip';
-import type { Entry, Facts, GossipMessage, Health } from '@torc/cluster/gossip/messages';
-import { decoded } from '../peers/receive-message.ts';
-import type { Needs } from '../shared-parts.ts';
+import type { GossipEntry, PublishedStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
+import { tryDecode } from '../peers/receive-message.ts';
+import type { Dependencies } from '../shared-parts.ts';
 
-export interface GossipHostParts extends Needs<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
+export interface GossipHostParts extends Dependencies<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
   readonly boot: number;
-  facts(): Facts;
+  facts(): PublishedStatus;
 }
 
 /** A member's state according to gossip. The field names are public: they appear in `torc status --json`. */
@@ -29,11 +29,11 @@ export interface GossipStatus {
   /** Time since this node last saw the heartbeat counter increase, or since this node started if it never has. */
   readonly silentMs: number;
   /** The data that the member last gossiped about itself. Absent if none has arrived since this node started. */
-  readonly facts?: Facts;
+  readonly facts?: PublishedStatus;
 }
 
 /** Gossip statistics. The counters are totals since the node started. */
-export interface GossipFigures {
+export interface GossipStats {
   readonly sentBytes: number;
   readonly denials: number;
   readonly stretch: number;
@@ -44,7 +44,7 @@ export class GossipHost {
   readonly #gossip: Gossip;
   readonly #beganMs: number;
   /** The time at which each member's heartbeat counter was last seen to increase. */
-  readonly #roseMs = new Map<number, number>();
+  readonly #heartbeatMs = new Map<number, number>();
   #sentBytes = 0;
 
   constructor(parts: GossipHostParts) {
@@ -67,26 +67,26 @@ export class GossipHost {
   statusOf(actor: number): GossipStatus {
     const { clock, ring } = this.#parts;
     const isSelf = actor === ring.actor;
-    const entry = this.#gossip.entryOf(actor) ?? unheardEntry(actor);
+    const entry = this.#gossip.entryOf(actor) ?? initialEntry(actor);
     return {
       health: entry.health,
       gossips: true,
       accusers: entry.accusers.map((accuser) => ring.nameOf(accuser)).sort(),
       incarnation: entry.incarnation,
       heartbeat: entry.counter,
-      silentMs: isSelf ? 0 : Math.round(clock.monotonicMs() - (this.#roseMs.get(actor) ?? this.#beganMs)),
+      silentMs: isSelf ? 0 : Math.round(clock.monotonicMs() - (this.#heartbeatMs.get(actor) ?? this.#beganMs)),
       ...(entry.counter > 0 ? { facts: entry.facts } : {}),
     };
   }
 
-  figures(): GossipFigures {
+  figures(): GossipStats {
     const { denials, stretch } = this.#gossip;
     return { sentBytes: this.#sentBytes, denials, stretch };
   }
 
   #receive(from: number, body: Uint8Array): boolean {
     const { peers, ring, stamps } = this.#parts;
-    const message = decoded(() => decodeGossip(body));
+    const message = tryDecode(() => decodeGossip(body));
     if (message === undefined) return false;
     this.#gossip.receive(from, message);
     if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
@@ -103,9 +103,10 @@ export class GossipHost {
     peers.gossip(to, body, message.type === 'ping');
   }
 
-  #changed(entry: Entry, before: Entry): void {
+  #changed(entry: GossipEntry, before: GossipEntry): void {
     const { clock, peers } = this.#parts;
-    if (isLater(entry, before) && entry.health === 'alive') this.#roseMs.set(entry.actor, clock.monotonicMs());
+    if (hasLaterHeartbeat(entry, before) && entry.health === 'alive')
+      this.#heartbeatMs.set(entry.actor, clock.monotonicMs());
     // Probe a member directly when gossip reports a change in its health. Command routing relies on such direct checks:
     // a gossip report alone never excludes a member.
     if (entry.health !== before.health) peers.check(entry.actor);

@@ -2,14 +2,14 @@
  * Requests changes to the state of this node's replicas in the topology, and adopts the resulting topology. A request
  * goes to one of the members that vote on topology changes, which may be this node.
  */
-import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
-import type { Needs } from '../shared-parts.ts';
-import type { TopologyMaker } from './topology-maker.ts';
+import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/messages';
+import type { Dependencies } from '../shared-parts.ts';
+import type { TopologyEditor } from './topology-editor.ts';
 
 const WITHIN_MS = 5000;
 
-export interface PlacementRequestsParts extends Needs<'clock' | 'ring' | 'peers'> {
-  readonly changes: TopologyMaker;
+export interface PlacementRequestsParts extends Dependencies<'clock' | 'ring' | 'peers'> {
+  readonly changes: TopologyEditor;
 }
 
 export class PlacementRequests {
@@ -20,10 +20,10 @@ export class PlacementRequests {
   }
 
   /** Resolves to whether a voter replied and its topology was adopted. That topology shows which replicas changed. */
-  async make(change: ChangeReplicas['change'], replicas: readonly ReplicaName[]): Promise<boolean> {
+  async make(change: ChangeReplicasRequest['change'], replicas: readonly ReplicaReference[]): Promise<boolean> {
     const { clock, ring, peers, changes } = this.#parts;
     // Try each voter in turn, because a reachable voter may itself be unable to reach a majority.
-    for (const actor of changes.makers) {
+    for (const actor of changes.proposers) {
       const deadlineMs = clock.monotonicMs() + WITHIN_MS;
       const answer =
         actor === ring.actor

@@ -1,7 +1,7 @@
 /** This node's view of the topology, and the location of keys in it. Its epoch never decreases. */
 import { assert } from '@torc/base/assert';
 import { CodecError, DiskError } from '@torc/base/errors';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import type { Probe } from '@torc/base/ports/probe';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import {
@@ -32,7 +32,7 @@ export class RingView {
   readonly #listeners: ((topology: Topology) => void)[] = [];
   readonly #save: SaveTopology;
   /** Ensures that new topologies are adopted one at a time. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   readonly #alwaysKeepsHints: boolean;
 
   constructor(actor: number, topology: Topology, save: SaveTopology, probe?: Probe) {
@@ -114,7 +114,7 @@ export class RingView {
 
   /** Returns the database, partition and replicas of a key, or `undefined` if there is no such database. */
   locate(db: number, key: Uint8Array): KeyLocation | undefined {
-    return this.locateAt(db, positionOf(key, 0, key.length));
+    return this.locateAt(db, ringPositionOf(key, 0, key.length));
   }
 
   /** Like `locate`, for a ring position. */
@@ -142,8 +142,8 @@ export class RingView {
    */
   adopt(topology: Topology): Promise<boolean> {
     if (topology.clusterId !== this.#topology.clusterId) return Promise.resolve(false);
-    const turn = this.#turn.then(() => this.#adopt(topology));
-    this.#turn = turn;
+    const turn = this.#queue.then(() => this.#adopt(topology));
+    this.#queue = turn;
     return turn;
   }
 

@@ -6,8 +6,8 @@ import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
 
-/** Reads at most `mostBytes` of a file. Returns `undefined` if it does not exist. */
-export function readSmallFile(disk: Disk, name: string, mostBytes: number): Uint8Array | undefined {
+/** Reads at most `maxBytes` of a file. Returns `undefined` if it does not exist. */
+export function readSmallFile(disk: Disk, name: string, maxBytes: number): Uint8Array | undefined {
   let file: DiskFile;
   try {
     file = disk.open(name);
@@ -16,7 +16,7 @@ export function readSmallFile(disk: Disk, name: string, mostBytes: number): Uint
     throw error;
   }
   try {
-    const bytes = new Uint8Array(Math.min(file.sizeBytes(), mostBytes));
+    const bytes = new Uint8Array(Math.min(file.sizeBytes(), maxBytes));
     return bytes.subarray(0, file.readNow(bytes, 0, bytes.length, 0));
   } finally {
     file.close();
@@ -36,7 +36,7 @@ export async function replaceSmallFile(
   const temporary = name + TEMPORARY_SUFFIX;
   const directory = parentOf(name);
   if (directory !== '') disk.makeDirectory(directory);
-  removeIfThere(disk, temporary);
+  removeIfExists(disk, temporary);
   const file = disk.create(temporary, { ...options, replaces: name });
   try {
     for (let at = 0; at < bytes.length; ) {
@@ -54,7 +54,7 @@ export async function replaceSmallFile(
 }
 
 /** Removes a file if it exists, and returns whether it did. */
-export function removeIfThere(disk: Disk, name: string): boolean {
+export function removeIfExists(disk: Disk, name: string): boolean {
   try {
     disk.remove(name);
     return true;
@@ -65,8 +65,8 @@ export function removeIfThere(disk: Disk, name: string): boolean {
 }
 
 /** Reads a small text file. Bytes other than printable ASCII and newlines are escaped. */
-export function readSmallText(disk: Disk, name: string, mostBytes: number): string | undefined {
-  const bytes = readSmallFile(disk, name, mostBytes);
+export function readSmallText(disk: Disk, name: string, maxBytes: number): string | undefined {
+  const bytes = readSmallFile(disk, name, maxBytes);
   return bytes && printableText(bytes).replaceAll('\\x0a', '\n');
 }
 

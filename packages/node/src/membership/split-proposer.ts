@@ -1,9 +1,9 @@
 /** Proposes a split of all partitions while there are fewer than 16 for each member (`docs/internals/doubling.md`). */
-import { wantedBits } from '@torc/cluster/ring/doubling';
+import { targetPartitionBits } from '@torc/cluster/ring/doubling';
 import { doublePartitions } from '@torc/cluster/topology/edits';
-import { canGrow, type Placement, type Topology } from '@torc/cluster/topology/topology';
-import { runAside } from '@torc/storage/run-aside';
-import type { Needs } from '../shared-parts.ts';
+import { allowsMembershipChanges, type Placement, type Topology } from '@torc/cluster/topology/topology';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { Dependencies } from '../shared-parts.ts';
 import type { TopologyChanges } from './topology-changes.ts';
 import type { Peers } from '../peers/peers.ts';
 
@@ -14,7 +14,7 @@ import type { Peers } from '../peers/peers.ts';
 const DUE_MS = 3000;
 const PROPOSE_MS = 5000;
 
-export interface SplitProposerParts extends Needs<'clock' | 'probe' | 'ring'> {
+export interface SplitProposerParts extends Dependencies<'clock' | 'probe' | 'ring'> {
   readonly peers: Pick<Peers, 'handlers' | 'isDown'>;
   readonly changes: TopologyChanges;
   /** Overrides the default of 16 partitions per member, for simulations. */
@@ -36,12 +36,12 @@ export class SplitProposer {
 
   #round(): void {
     const { changes, clock, perMember, ring } = this.#parts;
-    const [bits, nowMs] = [wantedBits(ring.topology, perMember), clock.monotonicMs()];
+    const [bits, nowMs] = [targetPartitionBits(ring.topology, perMember), clock.monotonicMs()];
     if (this.#wanted?.bits !== bits) this.#wanted = { bits, sinceMs: nowMs };
     if (this.#isProposing || nowMs - this.#wanted.sinceMs < DUE_MS) return;
     if (!changes.isLeading || !isDue(ring.topology, bits)) return;
     if (ring.topology.classes.every(({ placements }) => placements.every((placement) => this.#canElect(placement))))
-      void runAside(clock, this.#propose(bits));
+      void runInBackground(clock, this.#propose(bits));
   }
 
   /**
@@ -73,5 +73,5 @@ export class SplitProposer {
  * that supports membership changes.
  */
 function isDue(topology: Topology, bits: number): boolean {
-  return canGrow(topology) && topology.partitionBits < bits;
+  return allowsMembershipChanges(topology) && topology.partitionBits < bits;
 }

@@ -1,6 +1,6 @@
 /** Spreads a newer topology. Heartbeats and gossip carry the epoch, and a node that is behind requests the document. */
-import { runAside } from '@torc/storage/run-aside';
-import type { Needs } from '../shared-parts.ts';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { Dependencies } from '../shared-parts.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
@@ -11,7 +11,7 @@ export function announceTopology(ring: RingView, peers: Peers, stamps: StampSour
   for (const { actor } of ring.topology.members) peers.send(actor, message);
 }
 
-type ExchangeParts = Needs<'clock' | 'ring' | 'peers' | 'stamps'>;
+type ExchangeParts = Dependencies<'clock' | 'ring' | 'peers' | 'stamps'>;
 
 /** Registers the handlers that request, send and adopt newer topologies. */
 export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts): void {
@@ -21,5 +21,5 @@ export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts
   peers.handlers.onMessage('want-topology', (from, { epoch }) => {
     if (epoch < ring.epoch) peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
   });
-  peers.handlers.onMessage('topology', (_from, { document }) => void runAside(clock, ring.adoptBytes(document)));
+  peers.handlers.onMessage('topology', (_from, { document }) => void runInBackground(clock, ring.adoptBytes(document)));
 }

@@ -13,14 +13,14 @@ export const TOPOLOGY_FILE = 'cluster/topology';
 
 /** Returns `undefined` if the file does not exist. Throws a `DamageError` if it is malformed. */
 export function readTopology(disk: Disk): Topology | undefined {
-  return storedTopology(readSmallFile(disk, TOPOLOGY_FILE, PEER_LIMITS.documentBytes));
+  return decodeTopologyFile(readSmallFile(disk, TOPOLOGY_FILE, PEER_LIMITS.documentBytes));
 }
 
 /**
  * Decodes the contents of the topology file. Returns `undefined` if there are none, and throws a `DamageError` if they
  * are malformed.
  */
-export function storedTopology(bytes: Uint8Array | undefined): Topology | undefined {
+export function decodeTopologyFile(bytes: Uint8Array | undefined): Topology | undefined {
   if (bytes === undefined) return undefined;
   try {
     return decodeTopology(bytes);

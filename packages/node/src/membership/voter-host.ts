@@ -1,15 +1,16 @@
 /** Connects the agreement protocol (`@torc/cluster/agreement`) to the node's peers, files and recovery status. */
 import { DiskError } from '@torc/base/errors';
 import { decodeReply, encodeRequest, encodeVote } from '@torc/cluster/agreement/codec';
-import type { AgreementHost, Trust } from '@torc/cluster/agreement/host';
+import type { AgreementHost, DiskTrust } from '@torc/cluster/agreement/host';
 import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
 import type { Peers } from '../peers/peers.ts';
-import { decoded } from '../peers/receive-message.ts';
-import type { Needs } from '../shared-parts.ts';
+import { tryDecode } from '../peers/receive-message.ts';
+import type { Dependencies } from '../shared-parts.ts';
 import type { RecoveryStatus } from '../store/recovery-status.ts';
 import type { AtomicFile } from './atomic-file.ts';
 
-export interface VoterHostParts extends Needs<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'recoveryStatus'> {
+export interface VoterHostParts
+  extends Dependencies<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly voteFile: AtomicFile;
 }
 
@@ -28,7 +29,7 @@ export function voterHost(parts: VoterHostParts): AgreementHost {
   };
 }
 
-function trustOf({ state }: RecoveryStatus, isAccepted: boolean): Trust | undefined {
+function trustOf({ state }: RecoveryStatus, isAccepted: boolean): DiskTrust | undefined {
   if (state === 'suspect') return 'doubtful';
   return state === 'sound' && isAccepted ? 'trusted' : undefined;
 }
@@ -50,5 +51,5 @@ async function ask(
   deadlineMs: number,
 ): Promise<AgreementReply | undefined> {
   const reply = await peers.ask(actor, { kind: 'ask-voter', body: encodeRequest(request) }, deadlineMs);
-  return typeof reply !== 'string' && reply.kind === 'voted' ? decoded(() => decodeReply(reply.body)) : undefined;
+  return typeof reply !== 'string' && reply.kind === 'voted' ? tryDecode(() => decodeReply(reply.body)) : undefined;
 }

@@ -1,6 +1,6 @@
 /** Queues one job for each follower and partition, and runs a limited number at a time for each follower. */
 import type { Clock } from '@torc/base/ports/clock';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 
 interface Queue {
   /** Jobs by partition, oldest first. */
@@ -26,7 +26,7 @@ export class FollowerQueues {
     const queue: Queue = this.#queues.get(follower) ?? { waiting: new Map(), running: 0 };
     this.#queues.set(follower, queue);
     queue.waiting.set(partition, job);
-    if (queue.running < this.#maxRunning) void runAside(this.#clock, drain(queue));
+    if (queue.running < this.#maxRunning) void runInBackground(this.#clock, drain(queue));
   }
 }
 

@@ -11,10 +11,10 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { FIRST_OUTLOOK, outlookAfter, shareOf, WORK_KINDS, type WorkKind } from './shares.ts';
+import { INITIAL_PACING_STATE, nextPacingState, shareOf, WORK_KINDS, type WorkKind } from './shares.ts';
 
 export const SLICE_MS = 1;
-export const WINDOW_MS = 250;
+export const LATENCY_WINDOW_MS = 250;
 
 /**
  * Maximum duration charged for one time slice. A longer slice may have been waiting for the disk or the CPU, which
@@ -26,7 +26,7 @@ const MAX_COUNTED_MS = 8;
 const KEPT_SAMPLES = 32;
 
 /** A kind of background work counts as active for this long after it last ran a time slice or called `rateShare`. */
-const AT_WORK_MS = 2 * WINDOW_MS;
+const ACTIVE_MS = 2 * LATENCY_WINDOW_MS;
 
 /**
  * The kinds of background work that run only occasionally. Scrubbing and expiry are excluded because they can run
@@ -41,7 +41,7 @@ class Lane {
   workedMs = 0;
 }
 
-export interface PacerFigures {
+export interface PacerStats {
   /** The p99 latency of the last window that had foreground work. */
   readonly p99Ms: number;
   readonly usualMs: number;
@@ -52,7 +52,7 @@ export class Pacer {
   readonly #clock: Clock;
   readonly #probe: Probe;
   readonly #lanes = Object.fromEntries(WORK_KINDS.map((kind) => [kind, new Lane()])) as Record<WorkKind, Lane>;
-  #outlook = FIRST_OUTLOOK;
+  #state = INITIAL_PACING_STATE;
   #p99Ms = 0;
   /**
    * The highest client latencies sampled in the current measurement window, in descending order. A window begins when
@@ -72,14 +72,14 @@ export class Pacer {
     this.#probe = probe;
   }
 
-  get figures(): PacerFigures {
+  get figures(): PacerStats {
     const nowMs = this.#clock.monotonicMs();
     const kinds = WORK_KINDS.map((kind) => ({
       kind,
       share: this.#shareAt(kind, nowMs),
       workedMs: this.#lanes[kind].workedMs,
     }));
-    return { p99Ms: this.#p99Ms, usualMs: this.#outlook.usualMs ?? 0, kinds };
+    return { p99Ms: this.#p99Ms, usualMs: this.#state.usualMs ?? 0, kinds };
   }
 
   /**
@@ -96,8 +96,8 @@ export class Pacer {
    */
   served(sinceMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#judge(nowMs);
-    if (this.#samples === 0) this.#windowEndMs = nowMs + WINDOW_MS;
+    this.#endWindowIfDue(nowMs);
+    if (this.#samples === 0) this.#windowEndMs = nowMs + LATENCY_WINDOW_MS;
     this.#samples += 1;
     this.#lastSampleMs = nowMs;
     this.#lagMs = Math.max(this.#lagMs, this.#clock.lagMs());
@@ -183,23 +183,23 @@ export class Pacer {
   }
 
   #shareAt(kind: WorkKind, nowMs: number): number {
-    this.#judge(nowMs);
-    const isIdle = nowMs - this.#lastSampleMs > WINDOW_MS;
-    return shareOf(kind, isIdle ? 'idle' : this.#outlook.allowance, (other) => this.#isAtWork(other, nowMs));
+    this.#endWindowIfDue(nowMs);
+    const isIdle = nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS;
+    return shareOf(kind, isIdle ? 'idle' : this.#state.allowance, (other) => this.#isActive(other, nowMs));
   }
 
-  #isAtWork(kind: WorkKind, nowMs: number): boolean {
-    return nowMs - this.#lanes[kind].lastMs < AT_WORK_MS;
+  #isActive(kind: WorkKind, nowMs: number): boolean {
+    return nowMs - this.#lanes[kind].lastMs < ACTIVE_MS;
   }
 
-  #judge(nowMs: number): void {
+  #endWindowIfDue(nowMs: number): void {
     if (this.#samples > 0 && nowMs >= this.#windowEndMs) this.#endWindow();
   }
 
   #endWindow(): void {
     const p99Ms = this.#slowestMs[Math.min(Math.floor(this.#samples / 100), KEPT_SAMPLES - 1)] as number;
-    const hadBackgroundWork = OCCASIONAL_KINDS.some((kind) => this.#isAtWork(kind, this.#windowEndMs));
-    this.#outlook = outlookAfter(this.#outlook, { p99Ms, lagMs: this.#lagMs, hadBackgroundWork });
+    const hadBackgroundWork = OCCASIONAL_KINDS.some((kind) => this.#isActive(kind, this.#windowEndMs));
+    this.#state = nextPacingState(this.#state, { p99Ms, lagMs: this.#lagMs, hadBackgroundWork });
     this.#p99Ms = p99Ms;
     this.#slowestMs.fill(0);
     this.#samples = 0;

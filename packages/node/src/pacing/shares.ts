@@ -24,7 +24,7 @@ interface Bounds {
  * The minimum and maximum share of each kind of background work, as a fraction of event-loop time. Compaction and
  * scrubbing run in a worker thread, so their shares are fractions of their I/O rate limits instead.
  */
-export const SHARES: Readonly<Record<WorkKind, Bounds>> = {
+export const WORK_SHARES: Readonly<Record<WorkKind, Bounds>> = {
   hints: { floor: 0.2, ceiling: 0.5, idle: 1 },
   'catch-up': { floor: 0.1, ceiling: 0.3, idle: 1 },
   compaction: { floor: 0.25, ceiling: 1, idle: 1 },
@@ -39,42 +39,45 @@ export const SHARES: Readonly<Record<WorkKind, Bounds>> = {
  * baseline is very low.
  */
 const SLOWER = { ratio: 1.2, slackMs: 0.5 };
-export const LATE_LOOP_MS = 20;
+export const MAX_LOOP_LAG_MS = 20;
 const ALLOWANCE_STEP = 0.125;
 
 /**
  * The weight of each new measurement in the moving average that estimates normal client latency (the baseline p99).
- * `alone` is the weight if no background work ran during the measurement, and `beside` if some did. `beside` is small
- * but not zero, so that the baseline follows changes in client load even during background work.
+ * `withoutWork` is the weight if no background work ran during the measurement, and `withWork` if some did. `withWork`
+ * is small but not zero, so that the baseline follows changes in client load even during background work.
  */
-const WEIGHT = { alone: 1 / 8, beside: 1 / 256 };
+const WEIGHT = { withoutWork: 1 / 8, withWork: 1 / 256 };
 
 /** Measurements of client (foreground) load over a quarter of a second. */
-export interface Window {
+export interface LatencyWindow {
   readonly p99Ms: number;
   /** The longest event-loop delay during the measurement window. */
   readonly lagMs: number;
   readonly hadBackgroundWork: boolean;
 }
 
-export interface Outlook {
+export interface PacingState {
   /** How much background work is allowed, from 0 (only the minimum share of each kind) to 1. */
   readonly allowance: number;
   /** The baseline: the foreground p99 without background work. Undefined before the first window. */
   readonly usualMs: number | undefined;
 }
 
-export const FIRST_OUTLOOK: Outlook = { allowance: 1, usualMs: undefined };
+export const INITIAL_PACING_STATE: PacingState = { allowance: 1, usualMs: undefined };
 
-export function outlookAfter({ allowance, usualMs }: Outlook, { hadBackgroundWork, lagMs, p99Ms }: Window): Outlook {
+export function nextPacingState(
+  { allowance, usualMs }: PacingState,
+  { hadBackgroundWork, lagMs, p99Ms }: LatencyWindow,
+): PacingState {
   const beforeMs = usualMs ?? p99Ms;
-  const isStrained = p99Ms > beforeMs * SLOWER.ratio + SLOWER.slackMs || lagMs > LATE_LOOP_MS;
+  const isStrained = p99Ms > beforeMs * SLOWER.ratio + SLOWER.slackMs || lagMs > MAX_LOOP_LAG_MS;
   // Cap this window's p99 latency before it enters the baseline average, so that a single stall does not distort the
   // baseline.
   const countedMs = Math.min(p99Ms, 2 * beforeMs + SLOWER.slackMs);
   return {
     allowance: isStrained ? allowance / 2 : Math.min(allowance + ALLOWANCE_STEP, 1),
-    usualMs: beforeMs + (countedMs - beforeMs) * (hadBackgroundWork ? WEIGHT.beside : WEIGHT.alone),
+    usualMs: beforeMs + (countedMs - beforeMs) * (hadBackgroundWork ? WEIGHT.withWork : WEIGHT.withoutWork),
   };
 }
 
@@ -82,9 +85,9 @@ export function outlookAfter({ allowance, usualMs }: Outlook, { hadBackgroundWor
  * Returns the fraction of time or I/O that one kind of background work may use. `allowance` is the overall amount of
  * background work that is permitted, from 0 to 1, or `'idle'` if the node has no client load.
  */
-export function shareOf(kind: WorkKind, allowance: number | 'idle', isAtWork: (kind: WorkKind) => boolean): number {
-  const { ceiling, floor, idle } = SHARES[kind];
+export function shareOf(kind: WorkKind, allowance: number | 'idle', isActive: (kind: WorkKind) => boolean): number {
+  const { ceiling, floor, idle } = WORK_SHARES[kind];
   if (allowance === 'idle') return idle;
-  const first = WORK_KINDS.find((one) => one === kind || isAtWork(one));
+  const first = WORK_KINDS.find((one) => one === kind || isActive(one));
   return first === kind ? floor + (ceiling - floor) * allowance : floor;
 }

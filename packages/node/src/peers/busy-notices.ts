@@ -9,10 +9,10 @@
  *    the usual speed.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { BUSY_NOTICES, type Connection } from '@torc/base/ports/transport';
+import { FEATURE_BUSY_NOTICES, type Connection } from '@torc/base/ports/transport';
 import { type BusyNodes, busyMsFor, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
 import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
-import type { Busy } from '@torc/wire/peer/messages';
+import type { BusyNoticeMessage } from '@torc/wire/peer/messages';
 import type { RingView } from '../membership/ring-view.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from './peers.ts';
@@ -103,7 +103,7 @@ export class BusyNotices {
   #send(durationMs: number): void {
     const { busy, clock, peers, ring, stamps } = this.#parts;
     this.#sequence += 1;
-    const notice: Busy = { kind: 'busy', stamp: stamps.last, sequence: this.#sequence, durationMs };
+    const notice: BusyNoticeMessage = { kind: 'busy', stamp: stamps.last, sequence: this.#sequence, durationMs };
     // The shared encoding buffer may hold the large message that is being announced.
     const bytes = new Uint8Array(messageBytes(notice));
     encodeMessageInto(notice, bytes, 0);
@@ -112,7 +112,7 @@ export class BusyNotices {
       // A withdrawal is not urgent, and must not occupy the connection that the next notice needs.
       const dedicated = durationMs > 0 ? this.#dedicated.get(peer) : undefined;
       for (const connection of [dedicated, ...peers.connectionsTo(peer)]) {
-        if (connection?.peer?.features.includes(BUSY_NOTICES) !== true) continue;
+        if (connection?.peer?.features.includes(FEATURE_BUSY_NOTICES) !== true) continue;
         connection.send(bytes, 0, bytes.length, true);
         connection.push?.(true);
       }
@@ -122,7 +122,7 @@ export class BusyNotices {
   /** Opens the dedicated connection to a peer, if one is needed and missing. */
   #connect(peer: number): void {
     const { peers } = this.#parts;
-    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, BUSY_NOTICES)) return;
+    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, FEATURE_BUSY_NOTICES)) return;
     if (!peers.connectionsTo(peer).some(({ writesOncePerTurn }) => writesOncePerTurn === true)) return;
     const connection = peers.connectBulk(peer, () => this.#dedicated.delete(peer));
     if (connection !== undefined) this.#dedicated.set(peer, connection);

@@ -4,13 +4,13 @@
  */
 import { assert } from '@torc/base/assert';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import { type Answer, type PeerReply, type PeerRequest, refused } from './peer-request.ts';
+import { type ReplyBody, type PeerReply, type PeerRequest, refusalReply } from './peer-request.ts';
 
 /** A message that is neither a request nor a reply. */
 type OneWayMessage = Exclude<PeerMessage, PeerRequest | PeerReply>;
 
 /** Serves one kind of peer request. The returned promise may reject only when the node is shutting down. */
-type RequestHandler<R> = (from: number, request: R, deadlineMs: number) => Answer | Promise<Answer>;
+type RequestHandler<R> = (from: number, request: R, deadlineMs: number) => ReplyBody | Promise<ReplyBody>;
 
 /**
  * Handles one kind of one-way peer message. It returns false to close the connection, for example if the message is
@@ -60,9 +60,9 @@ export class PeerHandlers {
     this.#rounds.push(listener);
   }
 
-  serve(from: number, request: PeerRequest, deadlineMs: number): Promise<Answer> {
+  serve(from: number, request: PeerRequest, deadlineMs: number): Promise<ReplyBody> {
     const answer = this.#requests.get(request.kind)?.(from, request, deadlineMs);
-    return Promise.resolve(answer ?? refused('bad-message', `this node does not serve ${request.kind} requests`));
+    return Promise.resolve(answer ?? refusalReply('bad-message', `this node does not serve ${request.kind} requests`));
   }
 
   /** Returns false if the connection must be closed. A message without a handler is ignored. */

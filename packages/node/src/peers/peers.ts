@@ -7,13 +7,18 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import { COLLECTIONS, type Connection, type ConnectionHandler, type Transport } from '@torc/base/ports/transport';
+import {
+  FEATURE_COLLECTIONS,
+  type Connection,
+  type ConnectionHandler,
+  type Transport,
+} from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { BusyNodes } from '@torc/cluster/failure/busy-nodes';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
-import { runAside } from '@torc/storage/run-aside';
-import { encodeMessageInto, LEAD_BODY_AT, messageBytes } from '@torc/wire/peer/codec';
+import { runInBackground } from '@torc/storage/background-errors';
+import { encodeMessageInto, REPLICATION_BODY_OFFSET, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
@@ -22,17 +27,17 @@ import { KnownFeatures } from './known-features.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
 import {
-  Waiting,
-  type Answer,
-  type Ask,
+  PendingRequest,
+  type ReplyBody,
+  type RequestBody,
   type OnReply,
-  type NoReply,
+  type NoReplyReason,
   type PeerReply,
   type PeerRequest,
 } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
-import { Speaking } from './speaking.ts';
-import { memberActor, strangerHandler } from './strangers.ts';
+import { InboundConnections } from './inbound-connections.ts';
+import { memberActorIdOf, unknownPeerHandler } from './unknown-peers.ts';
 
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
@@ -51,7 +56,7 @@ const OUT = new Uint8Array(512 * 1024);
  * The part of the send buffer that holds the body of a replication (`lead`) message. Encoding a body directly here,
  * just before sending, saves a copy.
  */
-export const LEAD_ROOM: Uint8Array = OUT.subarray(LEAD_BODY_AT);
+export const REPLICATION_SEND_BUFFER: Uint8Array = OUT.subarray(REPLICATION_BODY_OFFSET);
 
 export interface PeersPorts {
   readonly clock: Clock;
@@ -72,14 +77,14 @@ export class Peers {
   readonly #ports: PeersPorts;
   readonly #parts: PeersParts;
   readonly #links = new Map<number, Link>();
-  readonly speaking: Speaking;
+  readonly inbound: InboundConnections;
   readonly busy: BusyNodes;
   readonly busyNotices: BusyNotices;
   readonly knownFeatures: KnownFeatures = new KnownFeatures();
   /** The incoming connections that carry published messages. */
-  readonly #publishing = new Speaking((actor) => this.handlers.emit('publisher-left', actor));
+  readonly #publishing = new InboundConnections((actor) => this.handlers.emit('publisher-left', actor));
   /** Members that run an older release without leader-based replication. The handshake with them fails. */
-  readonly unlike: Set<number> = new Set();
+  readonly incompatible: Set<number> = new Set();
   /** The number of each peer's requests that are in progress here. */
   readonly #served = new Map<number, number>();
   /** For each peer, the connection on which this node last accepted that peer's startup handshake (`greet`). */
@@ -96,16 +101,16 @@ export class Peers {
   constructor(ports: PeersPorts, parts: PeersParts) {
     this.#ports = ports;
     this.#parts = parts;
-    this.speaking = new Speaking((actor) => this.handlers.emit('left', actor));
+    this.inbound = new InboundConnections((actor) => this.handlers.emit('left', actor));
     this.busy = parts.detector.busy;
     this.busyNotices = new BusyNotices({ ...parts, clock: ports.clock, peers: this, busy: this.busy });
-    parts.ring.onChange(() => this.#meetMembers());
+    parts.ring.onChange(() => this.#syncLinks());
   }
 
   begin(): void {
     this.#ports.transport.listen((connection) => this.#incoming(connection));
-    this.#meetMembers();
-    this.#roundSoon();
+    this.#syncLinks();
+    this.#scheduleRound();
   }
 
   /** Whether this node's own failure detector considers the peer down, regardless of gossip. */
@@ -130,7 +135,7 @@ export class Peers {
     return true;
   }
 
-  links(): readonly LinkFigures[] {
+  links(): readonly LinkStats[] {
     return Array.from(this.#links.values(), ({ actor, isOpen, connection, bulk, waiting }) => ({
       actor,
       isOpen,
@@ -141,12 +146,12 @@ export class Peers {
   }
 
   /** Sends a request. Resolves to the reply or the reason why there is none, and never rejects. */
-  ask(actor: number, ask: Ask, deadlineMs: number): Promise<PeerReply | NoReply> {
+  ask(actor: number, ask: RequestBody, deadlineMs: number): Promise<PeerReply | NoReplyReason> {
     return new Promise((resolve) => this.request(actor, ask, deadlineMs, resolve));
   }
 
   /** Like `ask`, with a callback, which may be called before this returns. */
-  request(actor: number, ask: Ask, deadlineMs: number, onReply: OnReply): void {
+  request(actor: number, ask: RequestBody, deadlineMs: number, onReply: OnReply): void {
     const link = this.#links.get(actor);
     const remainingMs = Math.floor(deadlineMs - this.#ports.clock.monotonicMs());
     if (remainingMs <= 0) return onReply('timed-out');
@@ -154,7 +159,7 @@ export class Peers {
     if (link.waiting.size >= MAX_WAITING) return onReply('unreachable');
     const id = this.#nextId();
     const request = { ...ask, id, remainingMs, stamp: this.#parts.stamps.last } as PeerRequest;
-    const waiting = new Waiting(link.waiting, id, this.#parts.deadlines, onReply);
+    const waiting = new PendingRequest(link.waiting, id, this.#parts.deadlines, onReply);
     link.waiting.set(id, waiting);
     link.isWanted = true;
     this.#parts.deadlines.set(waiting, deadlineMs);
@@ -198,7 +203,7 @@ export class Peers {
     const ignore = (): void => {};
     const connection = this.#ports.transport.connect(link.address, 'bulk', {
       opened: () => {
-        if (memberActor(this.#parts.ring.topology, connection.peer) !== actor) connection.close();
+        if (memberActorIdOf(this.#parts.ring.topology, connection.peer) !== actor) connection.close();
       },
       received: ignore,
       drained: ignore,
@@ -212,7 +217,7 @@ export class Peers {
   connectionsTo(actor: number): Connection[] {
     const link = this.#links.get(actor);
     if (link === undefined) return [];
-    return [link.isOpen ? link.connection : undefined, this.speaking.of(actor)].filter((one) => one !== undefined);
+    return [link.isOpen ? link.connection : undefined, this.inbound.of(actor)].filter((one) => one !== undefined);
   }
 
   /** Whether the peer supports a feature. Returns false while there is no connection to it. */
@@ -228,7 +233,7 @@ export class Peers {
     const link = this.#links.get(actor);
     if (link?.connection === undefined || !link.isOpen) return;
     this.#sendNow(link.connection, { kind: 'gossip', stamp: this.#parts.stamps.last, body });
-    if (wantsAnswer) this.#asked(link);
+    if (wantsAnswer) this.#recordRequest(link);
   }
 
   /** Probes the peer, so that `isDown` is current within a second. */
@@ -239,7 +244,7 @@ export class Peers {
 
   /** Like `send`, on the connection that the peer opened and last sent appends or commands on. */
   sendBack(actor: number, message: PeerMessage): boolean {
-    return this.#sendNow(this.speaking.of(actor), message);
+    return this.#sendNow(this.inbound.of(actor), message);
   }
 
   get isClosed(): boolean {
@@ -286,7 +291,7 @@ export class Peers {
    * Updates the outgoing connections to match the topology: one for each other member, or none if this node was
    * removed.
    */
-  #meetMembers(): void {
+  #syncLinks(): void {
     if (this.#isClosed) return;
     const { ring } = this.#parts;
     const members = new Map((ring.self === undefined ? [] : ring.topology.members).map(({ actor, id }) => [actor, id]));
@@ -298,7 +303,7 @@ export class Peers {
       this.#greeted.delete(actor);
       this.knownFeatures.forget(actor);
       this.#drop(link, 'lost');
-      this.speaking.of(actor)?.close();
+      this.inbound.of(actor)?.close();
       this.#publishing.of(actor)?.close();
       this.handlers.emit('lost', actor);
     }
@@ -314,16 +319,18 @@ export class Peers {
 
   /** Whether the peer runs a release that cannot store the collections which the ring may have. */
   #isTooOld({ peer }: Connection): boolean {
-    return this.#parts.ring.topology.allowsCollections === true && peer?.features.includes(COLLECTIONS) === false;
+    return (
+      this.#parts.ring.topology.allowsCollections === true && peer?.features.includes(FEATURE_COLLECTIONS) === false
+    );
   }
 
   /** Disconnects the members that were downgraded while the voters were allowing collections. */
   #refuseOldMembers(): void {
     if (this.#parts.ring.topology.allowsCollections !== true) return;
-    for (const actor of this.knownFeatures.lacking(COLLECTIONS)) {
+    for (const actor of this.knownFeatures.lacking(FEATURE_COLLECTIONS)) {
       this.knownFeatures.forget(actor);
       this.#links.get(actor)?.connection?.close();
-      this.speaking.of(actor)?.close();
+      this.inbound.of(actor)?.close();
     }
   }
 
@@ -331,12 +338,12 @@ export class Peers {
     const { transport, clock } = this.#ports;
     const connection = transport.connect(link.address, 'urgent', {
       opened: () => {
-        if (memberActor(this.#parts.ring.topology, connection.peer) !== link.actor) return connection.close();
+        if (memberActorIdOf(this.#parts.ring.topology, connection.peer) !== link.actor) return connection.close();
         if (this.#isTooOld(connection)) return connection.close();
         link.isOpen = true;
         this.#noteFeatures(link.actor, connection);
-        this.unlike.delete(link.actor);
-        this.#heard(link.actor);
+        this.incompatible.delete(link.actor);
+        this.#recordMessage(link.actor);
         this.#sendBeat(link);
         this.handlers.emit('reached', link.actor);
       },
@@ -344,9 +351,9 @@ export class Peers {
       drained: () => {},
       closed: (reason) => {
         if (link.connection !== connection) return;
-        if (reason === 'leaders-differ') this.unlike.add(link.actor);
-        else this.unlike.delete(link.actor);
-        if (reason === 'refused') this.#parts.detector.refused(link.actor, clock.monotonicMs());
+        if (reason === 'leaders-differ') this.incompatible.add(link.actor);
+        else this.incompatible.delete(link.actor);
+        if (reason === 'refused') this.#parts.detector.recordRefusal(link.actor, clock.monotonicMs());
         this.#drop(link, 'lost');
         this.#connectLater(link);
         this.handlers.emit('lost', link.actor);
@@ -378,7 +385,7 @@ export class Peers {
     link.retry = this.#ports.clock.setTimer(delayMs, () => this.#connect(link));
   }
 
-  #drop(link: Link, why: NoReply): void {
+  #drop(link: Link, why: NoReplyReason): void {
     const { connection } = link;
     link.connection = undefined;
     link.isOpen = false;
@@ -399,7 +406,7 @@ export class Peers {
       link.connection?.close();
       return;
     }
-    this.#heard(link.actor);
+    this.#recordMessage(link.actor);
     // Reset the backoff here, not on open, or a peer that accepts and then closes would be retried without a pause.
     link.backoffMs = FIRST_BACKOFF_MS;
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
@@ -408,14 +415,14 @@ export class Peers {
 
   #incoming(connection: Connection): ConnectionHandler {
     const { ring } = this.#parts;
-    const from = memberActor(ring.topology, connection.peer);
+    const from = memberActorIdOf(ring.topology, connection.peer);
     if (from === undefined)
-      return strangerHandler(
+      return unknownPeerHandler(
         connection,
         { ...this.#parts, handlers: this.handlers },
-        (said) => void this.#send(connection, said),
+        (reply) => void this.#send(connection, reply),
       );
-    const isOld = connection.peer?.features.includes(COLLECTIONS) === false;
+    const isOld = connection.peer?.features.includes(FEATURE_COLLECTIONS) === false;
     return {
       opened: () => {
         if (this.#isTooOld(connection)) return connection.close();
@@ -431,17 +438,17 @@ export class Peers {
           connection.close();
           return;
         }
-        this.#heard(from);
+        this.#recordMessage(from);
         if (message.kind === 'beat') this.#send(connection, this.#ownBeat());
-        if (message.kind === 'lead' || message.kind === 'run') this.speaking.spoke(from, connection);
-        else if (message.kind === 'publish') this.#publishing.spoke(from, connection);
+        if (message.kind === 'lead' || message.kind === 'run') this.inbound.track(from, connection);
+        else if (message.kind === 'publish') this.#publishing.track(from, connection);
         if ('remainingMs' in message) this.#serve(from, connection, message);
         else if (!this.handlers.deliver(from, message)) connection.close();
       },
       drained: () => {},
       closed: () => {
-        this.speaking.ended(connection);
-        this.#publishing.ended(connection);
+        this.inbound.onClosed(connection);
+        this.#publishing.onClosed(connection);
       },
     };
   }
@@ -455,12 +462,12 @@ export class Peers {
     const { clock } = this.#ports;
     const deadlineMs = clock.monotonicMs() + request.remainingMs;
     this.#served.set(from, underWay() + 1);
-    const answer = (said: Answer): void => {
+    const answer = (reply: ReplyBody): void => {
       this.#served.set(from, underWay() - 1);
-      if (said.kind === 'greeted' && said.knows === undefined) this.#accepted(from, connection);
-      this.#answer(connection, request, said);
+      if (reply.kind === 'greeted' && reply.knows === undefined) this.#accepted(from, connection);
+      this.#answer(connection, request, reply);
     };
-    void runAside(clock, this.handlers.serve(from, request, deadlineMs).then(answer));
+    void runInBackground(clock, this.handlers.serve(from, request, deadlineMs).then(answer));
   }
 
   /**
@@ -474,7 +481,7 @@ export class Peers {
     if (before !== connection) before?.close();
   }
 
-  #answer(connection: Connection, request: PeerRequest, answer: Answer): void {
+  #answer(connection: Connection, request: PeerRequest, answer: ReplyBody): void {
     if (this.#isClosed) return;
     const { stamps } = this.#parts;
     // Reply to a peer's startup greeting with the highest timestamp seen, even if it was too far ahead for this node's
@@ -492,37 +499,37 @@ export class Peers {
     });
   }
 
-  #heard(actor: number): void {
-    this.#parts.detector.heard(actor, this.#ports.clock.monotonicMs());
+  #recordMessage(actor: number): void {
+    this.#parts.detector.recordMessage(actor, this.#ports.clock.monotonicMs());
   }
 
-  #asked({ actor }: Link): void {
-    this.#parts.detector.asked(actor, this.#ports.clock.monotonicMs());
+  #recordRequest({ actor }: Link): void {
+    this.#parts.detector.recordRequest(actor, this.#ports.clock.monotonicMs());
   }
 
-  #roundSoon(): void {
+  #scheduleRound(): void {
     const { clock } = this.#ports;
     const { detector } = this.#parts;
-    detector.runs(clock.monotonicMs());
+    detector.tick(clock.monotonicMs());
     this.#round = clock.setTimer(ROUND_MS, () => {
-      this.#roundSoon();
+      this.#scheduleRound();
       const nowMs = clock.monotonicMs();
       for (const link of this.#links.values()) {
         // A busy peer's own heartbeats may be queued behind a large message, so it cannot ask for signs of life.
         if (this.busy.isBusy(link.actor, nowMs)) link.isWanted = true;
-        if (!link.isOpen || detector.owesAnswer(link.actor)) this.#sendBeat(link);
+        if (!link.isOpen || detector.hasPendingRequest(link.actor)) this.#sendBeat(link);
       }
       this.handlers.round();
       // Skip the heartbeat for a peer that has an outstanding gossip ping, which serves the same purpose.
       for (const link of this.#links.values()) {
-        if (link.isWanted && !detector.owesAnswer(link.actor)) this.#sendBeat(link);
+        if (link.isWanted && !detector.hasPendingRequest(link.actor)) this.#sendBeat(link);
         link.isWanted = false;
       }
     });
   }
 
   #sendBeat(link: Link): void {
-    this.#asked(link);
+    this.#recordRequest(link);
     if (link.connection !== undefined && link.isOpen) this.#send(link.connection, this.#ownBeat());
   }
 
@@ -549,10 +556,10 @@ interface Link {
   isWanted: boolean;
   backoffMs: number;
   retry: Timer | undefined;
-  readonly waiting: Map<number, Waiting>;
+  readonly waiting: Map<number, PendingRequest>;
 }
 
-export interface LinkFigures {
+export interface LinkStats {
   readonly actor: number;
   readonly isOpen: boolean;
   readonly queuedBytes: number;

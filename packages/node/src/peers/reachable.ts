@@ -1,9 +1,9 @@
 /** Finds the replicas of a partition that have their data and are up according to this node's failure detector. */
-import { isMet, majorityOf } from '@torc/cluster/quorum/demand';
+import { isQuorumMet, majorityOf } from '@torc/cluster/quorum/requirements';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
-import type { Needs } from '../shared-parts.ts';
+import type { Dependencies } from '../shared-parts.ts';
 
-type View = Needs<'ring' | 'peers'>;
+type View = Dependencies<'ring' | 'peers'>;
 
 /**
  * Returns the numeric ids of the reachable replicas' nodes, including this node. Replicas that are being rebuilt are
@@ -20,5 +20,5 @@ export function reachableReplicas({ peers, ring }: View, replicas: readonly Plac
  */
 export function canElect(view: View, replicas: readonly PlacedReplica[]): boolean {
   const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
-  return isMet(majorityOf(counted), reachableReplicas(view, replicas));
+  return isQuorumMet(majorityOf(counted), reachableReplicas(view, replicas));
 }

@@ -1,6 +1,6 @@
 /** Decodes messages from peers, and advances this node's hybrid logical clock to their timestamps. */
 import { CodecError } from '@torc/base/errors';
-import { cutCopy } from '@torc/base/slab';
+import { copyToSlab } from '@torc/base/slab';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
@@ -9,7 +9,7 @@ import type { StampSource } from '../time/stamp-source.ts';
  * Maximum clock skew. A peer's timestamp that is further ahead of the wall clock does not advance this node's hybrid
  * logical clock.
  */
-export const SKEW_MS = 60_000;
+export const MAX_CLOCK_SKEW_MS = 60_000;
 
 /**
  * Decodes a peer's message, or returns `undefined` if it is malformed. Most messages are decoded from a copy of
@@ -25,8 +25,8 @@ export function receiveMessage(
   try {
     let message = decodeMessage(bytes, start, end);
     if (message.kind !== 'lead' && message.kind !== 'put-slice')
-      message = decodeMessage(cutCopy(bytes, start, end), 0, end - start);
-    stamps.adopt(message.stamp, SKEW_MS);
+      message = decodeMessage(copyToSlab(bytes, start, end), 0, end - start);
+    stamps.adopt(message.stamp, MAX_CLOCK_SKEW_MS);
     return message;
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
@@ -35,7 +35,7 @@ export function receiveMessage(
 }
 
 /** Runs the decoder of a message body. Returns `undefined` if the body is malformed. */
-export function decoded<T>(decode: () => T): T | undefined {
+export function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode();
   } catch (error) {

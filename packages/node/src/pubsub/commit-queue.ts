@@ -1,5 +1,5 @@
 /** Holds messages until the commit log batch that they depend on is committed, and releases them in their order. */
-import { heldBytesOf, type Message } from './message.ts';
+import { memoryBytesOf, type Message } from './message.ts';
 
 interface Held {
   readonly batch: number;
@@ -27,8 +27,8 @@ export class CommitQueue {
     }
     if (last === undefined) return this.#send(message);
     last.messages.push(message);
-    last.bytes += heldBytesOf(message);
-    this.bytes += heldBytesOf(message);
+    last.bytes += memoryBytesOf(message);
+    this.bytes += memoryBytesOf(message);
   }
 
   /** Call when all batches up to `batch` are committed. */

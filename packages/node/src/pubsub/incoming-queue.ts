@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Broker } from './broker.ts';
-import { heldBytesOf, type Message } from './message.ts';
+import { memoryBytesOf, type Message } from './message.ts';
 
 /** The work of one turn, in bytes written to subscribers. It takes a few milliseconds. */
 const TURN_BYTES = 8 * 1024 * 1024;
@@ -37,7 +37,7 @@ export class IncomingQueue {
     else if (this.#waitingBytes >= MAX_WAITING_BYTES) this.#broker.counts.droppedFromPeers += 1;
     else {
       this.#newer.push(message);
-      this.#waitingBytes += heldBytesOf(message);
+      this.#waitingBytes += memoryBytesOf(message);
     }
   }
 
@@ -46,7 +46,7 @@ export class IncomingQueue {
     while (this.#waitingBytes > 0 && this.#workBytes < TURN_BYTES) {
       if (this.#older.length === 0) [this.#older, this.#newer] = [this.#newer.reverse(), []];
       const message = this.#older.pop() as Message;
-      this.#waitingBytes -= heldBytesOf(message);
+      this.#waitingBytes -= memoryBytesOf(message);
       this.#deliver(message);
     }
   };
@@ -54,7 +54,7 @@ export class IncomingQueue {
   #deliver(message: Message): void {
     const broker = this.#broker;
     if (this.#workBytes === 0) this.#clock.onTurnEnd(this.#nextTurn);
-    const copies = 1 + broker.deliver(message);
-    this.#workBytes += copies * heldBytesOf(message) + broker.subscriptions.localTopics.pattern * PATTERN_BYTES;
+    const writeCount = 1 + broker.deliver(message);
+    this.#workBytes += writeCount * memoryBytesOf(message) + broker.subscriptions.localTopics.pattern * PATTERN_BYTES;
   }
 }

@@ -17,10 +17,10 @@ const [KEYSPACE, KEYEVENT] = [flagOf('K'), flagOf('E')];
 const ALL = flagOf('n') - 1;
 
 /** The flag of the event `new`. Commands test it, because that event needs an additional read. */
-export const NEW_KEYS: number = flagOf('n');
+export const NEW_KEY_EVENT_FLAG: number = flagOf('n');
 
 /** The classes of the events `expired` and `hexpired`. */
-export const EXPIRIES: number = flagOf('x') | flagOf('h');
+export const EXPIRY_EVENT_FLAGS: number = flagOf('x') | flagOf('h');
 
 /** Maps each event to the letter of its class. */
 const EVENTS = {

@@ -17,6 +17,6 @@ export const MAX_CHANNEL_BYTES: number = 65 * 1024;
 const OVERHEAD_BYTES = 256;
 
 /** The approximate memory that a queued message holds. */
-export function heldBytesOf({ channel, payload }: Message): number {
+export function memoryBytesOf({ channel, payload }: Message): number {
   return channel.length + payload.length + OVERHEAD_BYTES;
 }

@@ -7,10 +7,10 @@
  * 3. Counts are never dropped: a connection begins with all counts and then carries every change, or it is closed.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { type Connection, PUBSUB } from '@torc/base/ports/transport';
+import { type Connection, FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
 import { TOPIC_KINDS, type TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { Needs } from '../shared-parts.ts';
+import type { Dependencies } from '../shared-parts.ts';
 import type { Broker } from './broker.ts';
 import { type TopicCount, writeCount, writeMessage } from './codec.ts';
 import type { Message } from './message.ts';
@@ -21,10 +21,10 @@ const BATCH_BYTES = 128 * 1024;
 /** Messages for a peer are dropped while this much is queued for it. Published in `docs/reference/limits.md`. */
 const MAX_QUEUED_BYTES = 32 * 1024 * 1024;
 
-export interface RelayParts extends Needs<'clock' | 'ring' | 'peers' | 'stamps'> {
+export interface RelayParts extends Dependencies<'clock' | 'ring' | 'peers' | 'stamps'> {
   readonly broker: Broker;
   /** The random id of this start of the node. */
-  readonly life: number;
+  readonly bootId: number;
 }
 
 export class RelaySender {
@@ -130,7 +130,7 @@ export class RelaySender {
   #connectionTo(peer: number): Connection | undefined {
     const { broker, peers } = this.#parts;
     if (this.#isClosed) return undefined;
-    if (!this.#connections.has(peer) && !this.#failed.has(peer) && peers.hasFeature(peer, PUBSUB)) {
+    if (!this.#connections.has(peer) && !this.#failed.has(peer) && peers.hasFeature(peer, FEATURE_PUBSUB)) {
       const connection = peers.connectBulk(peer, () => {
         if (this.#connections.get(peer) === connection) this.#disconnect(peer);
       });
@@ -149,9 +149,9 @@ export class RelaySender {
 
   /** The result is valid until the next call. */
   #encode(body: Uint8Array): Uint8Array {
-    const { life, stamps } = this.#parts;
+    const { bootId, stamps } = this.#parts;
     this.#sequence += 1;
-    const message = { kind: 'publish', stamp: stamps.last, life, sequence: this.#sequence, body } as const;
+    const message = { kind: 'publish', stamp: stamps.last, bootId, sequence: this.#sequence, body } as const;
     const length = messageBytes(message);
     const into = length <= this.#room.message.length ? this.#room.message : new Uint8Array(length);
     return into.subarray(0, encodeMessageInto(message, into, 0));

@@ -7,11 +7,16 @@
  * 3. The setting with the highest version wins. It is kept in memory, and sent to every peer that connects.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { PUBSUB } from '@torc/base/ports/transport';
-import { runAside } from '@torc/storage/run-aside';
-import { type AskSubscribers, type Publish, TOPIC_KINDS, type TopicKind } from '@torc/wire/peer/pubsub-messages';
-import { type Answer, type Ask, type PeerReply, refused } from '../peers/peer-request.ts';
-import { decoded } from '../peers/receive-message.ts';
+import { FEATURE_PUBSUB } from '@torc/base/ports/transport';
+import { runInBackground } from '@torc/storage/background-errors';
+import {
+  type SubscriberCountsRequest,
+  type PublishMessage,
+  TOPIC_KINDS,
+  type TopicKind,
+} from '@torc/wire/peer/pubsub-messages';
+import { type ReplyBody, type RequestBody, type PeerReply, refusalReply } from '../peers/peer-request.ts';
+import { tryDecode } from '../peers/receive-message.ts';
 import type { RingBroker } from './broker.ts';
 import { readItems, type TopicCount, writeCount } from './codec.ts';
 import { IncomingQueue } from './incoming-queue.ts';
@@ -33,7 +38,7 @@ export class Relay implements RingBroker {
   readonly #sender: RelaySender;
   readonly #incoming: IncomingQueue;
   readonly #reported = new Map<number, Counts>();
-  readonly #lastBatches = new Map<number, Pick<Publish, 'life' | 'sequence'>>();
+  readonly #lastBatches = new Map<number, Pick<PublishMessage, 'bootId' | 'sequence'>>();
 
   constructor(parts: RelayParts) {
     const { broker, peers, ring } = parts;
@@ -55,7 +60,7 @@ export class Relay implements RingBroker {
    * since it started are ignored, because no message could reach their subscribers anyway.
    */
   get outdatedMember(): string | undefined {
-    const actor = this.#parts.peers.knownFeatures.lacking(PUBSUB)[0];
+    const actor = this.#parts.peers.knownFeatures.lacking(FEATURE_PUBSUB)[0];
     return actor === undefined ? undefined : this.#parts.ring.nameOf(actor);
   }
 
@@ -81,11 +86,11 @@ export class Relay implements RingBroker {
     this.#sender.close();
   }
 
-  #receive(from: number, { life, sequence, body }: Publish): boolean {
+  #receive(from: number, { bootId, sequence, body }: PublishMessage): boolean {
     const last = this.#lastBatches.get(from);
-    const items = last?.life === life && sequence <= last.sequence ? undefined : decoded(() => readItems(body));
+    const items = last?.bootId === bootId && sequence <= last.sequence ? undefined : tryDecode(() => readItems(body));
     if (items === undefined) return false;
-    this.#lastBatches.set(from, { life, sequence });
+    this.#lastBatches.set(from, { bootId, sequence });
     for (const count of items.counts) this.#report(from, count);
     for (const message of items.messages) this.#incoming.add(message);
     return true;
@@ -112,29 +117,30 @@ export class Relay implements RingBroker {
     for (const peer of this.#lastBatches.keys()) if (!others.includes(peer)) this.#lastBatches.delete(peer);
   }
 
-  #answer({ of: kind, pattern, names }: AskSubscribers): Answer {
+  #answer({ of: kind, pattern, names }: SubscriberCountsRequest): ReplyBody {
     const listed = names && decodeCounts(names);
-    if (names !== undefined && listed === undefined) return refused('bad-message', 'the list of channels is malformed');
+    if (names !== undefined && listed === undefined)
+      return refusalReply('bad-message', 'the list of channels is malformed');
     const counts = this.#parts.broker.subscriptions.list({ kind, pattern, names: listed?.map(({ name }) => name) });
     return { kind: 'subscribers', body: encodeCounts(counts) };
   }
 
-  #adopt(classes: number, version: number): Answer {
+  #adopt(classes: number, version: number): ReplyBody {
     const { broker, clock } = this.#parts;
     const own = broker.eventClassesVersion;
     if (version > own || (version === own && classes > broker.eventClasses)) {
       broker.eventClassesVersion = version;
       broker.eventClasses = classes;
       // Pass the setting on, because its sender may have failed before it reached every member.
-      void runAside(clock, this.#sendSetting(this.#reachable()));
+      void runInBackground(clock, this.#sendSetting(this.#reachable()));
     }
     return { kind: 'events-set' };
   }
 
   #onReached(peer: number): void {
     const { broker, clock, peers } = this.#parts;
-    if (broker.eventClassesVersion > 0 && peers.hasFeature(peer, PUBSUB))
-      void runAside(clock, this.#sendSetting([peer]));
+    if (broker.eventClassesVersion > 0 && peers.hasFeature(peer, FEATURE_PUBSUB))
+      void runInBackground(clock, this.#sendSetting([peer]));
   }
 
   #sendSetting(to: readonly number[]): Promise<unknown> {
@@ -144,11 +150,11 @@ export class Relay implements RingBroker {
 
   #reachable(): number[] {
     const { peers, ring } = this.#parts;
-    return ring.others.filter((peer) => peers.hasFeature(peer, PUBSUB) && !peers.isDown(peer));
+    return ring.others.filter((peer) => peers.hasFeature(peer, FEATURE_PUBSUB) && !peers.isDown(peer));
   }
 
   /** Returns the replies that arrive in time. */
-  async #askAll(to: readonly number[], ask: Ask): Promise<PeerReply[]> {
+  async #askAll(to: readonly number[], ask: RequestBody): Promise<PeerReply[]> {
     const { clock, peers } = this.#parts;
     const deadlineMs = clock.monotonicMs() + REPLY_MS;
     const replies = await Promise.all(to.map((peer) => peers.ask(peer, ask, deadlineMs)));
@@ -164,5 +170,5 @@ function encodeCounts(counts: readonly TopicCount[]): Uint8Array {
 
 /** Returns `undefined` if the list is malformed. */
 function decodeCounts(bytes: Uint8Array): TopicCount[] | undefined {
-  return decoded(() => readItems(bytes).counts);
+  return tryDecode(() => readItems(bytes).counts);
 }

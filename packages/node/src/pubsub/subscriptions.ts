@@ -28,7 +28,7 @@ export const SUBSCRIBER_LIMITS: { readonly hardBytes: number; readonly softBytes
 };
 
 /** Receives a message, and the pattern that matched, if any. It must not subscribe or run commands. */
-export type Deliver = (message: Message, pattern: Uint8Array | undefined) => void;
+export type DeliverCallback = (message: Message, pattern: Uint8Array | undefined) => void;
 
 export class Subscriber {
   /** The subscribed names of each kind, oldest first. Only `Subscriptions` changes them. */
@@ -37,9 +37,9 @@ export class Subscriber {
     shard: new Set(),
     pattern: new Set(),
   };
-  readonly deliver: Deliver;
+  readonly deliver: DeliverCallback;
 
-  constructor(deliver: Deliver) {
+  constructor(deliver: DeliverCallback) {
     this.deliver = deliver;
   }
 

@@ -6,10 +6,15 @@
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
 import { partitionOf } from '@torc/base/position';
-import { arcOf, partitionOfArc, wantedBits } from '@torc/cluster/ring/doubling';
+import { rangeIdOf, partitionOfRange, targetPartitionBits } from '@torc/cluster/ring/doubling';
 import { classIndexOf, firstPartitionOf, indexInClass, isUnsharded } from '@torc/cluster/ring/partition-number';
-import { closureOf } from '@torc/cluster/topology/database-layout';
-import { attemptOf, indexesOf, type Switch, type SwitchAttempt } from '@torc/cluster/topology/layout-changes';
+import { closedDatabasesOf } from '@torc/cluster/topology/database-layout';
+import {
+  switchAttemptOf,
+  partitionIndexesOf,
+  type LayoutSwitch,
+  type SwitchAttempt,
+} from '@torc/cluster/topology/layout-changes';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
 import { type Placement, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
 import { bucketAt, databaseOf, type KeyRange, pageBucketOf } from '@torc/storage/key';
@@ -27,7 +32,7 @@ export interface PartitionName {
 }
 
 /** The part of the hash ring that a partition covers: the `index`-th of 2^`bits` equal parts. */
-export interface RingShare {
+export interface RingFraction {
   readonly bits: number;
   readonly index: number;
 }
@@ -40,7 +45,7 @@ export class Partitions {
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
   readonly attempt: SwitchAttempt | undefined;
-  readonly #arcBits: number;
+  readonly #rangeBits: number;
   /**
    * For each bucket (database), the number of its first partition. Sharded buckets with the same replication settings
    * share partitions.
@@ -55,10 +60,10 @@ export class Partitions {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
     this.buckets = [...this.databases, ...this.databases.map(pageBucketOf)];
-    this.attempt = attemptOf(topology);
-    this.#arcBits = wantedBits(topology);
+    this.attempt = switchAttemptOf(topology);
+    this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;
-    const closed = closureOf(topology)?.databases ?? [];
+    const closed = closedDatabasesOf(topology)?.databases ?? [];
     for (const { db, placementClass } of topology.buckets) {
       const first = this.numberAt(placementClass, placementClass === UNSHARDED_CLASS ? db : 0) ?? 0;
       this.#firsts[db] = first;
@@ -102,10 +107,10 @@ export class Partitions {
   }
 
   /** The partitions that hold the database before and after a switch. */
-  involvedIn({ db, to }: Switch): number[] {
+  involvedIn({ db, to }: LayoutSwitch): number[] {
     const from = this.#topology.buckets.find((bucket) => bucket.db === db)?.placementClass ?? to;
     return [...new Set([from, to])].flatMap((name) =>
-      indexesOf(this.#topology, name, db).flatMap((index) => this.numberAt(name, index) ?? []),
+      partitionIndexesOf(this.#topology, name, db).flatMap((index) => this.numberAt(name, index) ?? []),
     );
   }
 
@@ -118,9 +123,9 @@ export class Partitions {
    * The id of the hash range (see `@torc/cluster/ring/doubling`) that contains a key, or `undefined` if there is no
    * such database, or if it is closed.
    */
-  arcAt(db: number, position: number): number | undefined {
-    const part = partitionAt(this.#openFirsts[db], position, this.#arcBits);
-    return part === undefined ? undefined : arcOf(part, this.#arcBits);
+  rangeIdAt(db: number, position: number): number | undefined {
+    const part = partitionAt(this.#openFirsts[db], position, this.#rangeBits);
+    return part === undefined ? undefined : rangeIdOf(part, this.#rangeBits);
   }
 
   /**
@@ -128,8 +133,8 @@ export class Partitions {
    * several partitions. That happens if the node that chose the range did not expect the partitions to be split. It
    * also returns `undefined` if the partition no longer exists.
    */
-  ofArc(arc: number): number | undefined {
-    const partition = partitionOfArc(arc, this.bits);
+  ofRange(rangeId: number): number | undefined {
+    const partition = partitionOfRange(rangeId, this.bits);
     return partition !== undefined && this.has(partition) ? partition : undefined;
   }
 
@@ -177,7 +182,7 @@ export class Partitions {
     return this.shareOf(this.#firsts[db] ?? 0).bits;
   }
 
-  shareOf(partition: number): RingShare {
+  shareOf(partition: number): RingFraction {
     return isUnsharded(partition) ? { bits: 0, index: 0 } : { bits: this.bits, index: indexInClass(partition) };
   }
 

@@ -12,13 +12,13 @@ import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { pageBucketOf } from '@torc/storage/key';
-import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
+import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
 
 /** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
-export function strayDatabases(engine: Engine, before: Topology, now: Topology): number[] {
+export function databasesWithStrayKeys(engine: Engine, before: Topology, now: Topology): number[] {
   // A ring of one member keeps its keys when the layout changes.
   if (before.members.length === 1 || now.members.length === 1) return [];
-  // So does a switch, after which `SwitchRecord` tells whether the disk is outdated.
+  // So does a switch, after which `LayoutSwitchRecord` tells whether the disk is outdated.
   const last = lastSwitchOf(now);
   const switched = last?.epoch === lastSwitchOf(before)?.epoch ? undefined : last?.db;
   return nonEmptyDatabases(engine, now).filter((db) => db !== switched && layoutOf(before, db) !== layoutOf(now, db));
@@ -30,6 +30,6 @@ export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */
 export function noteStrayKeys(engine: Engine, current: Topology, next: Topology): void {
-  if (strayDatabases(engine, current, next).length === 0 || engine.setState(STATE_STRAY_KEYS, 1)) return;
+  if (databasesWithStrayKeys(engine, current, next).length === 0 || engine.setState(STATE_HAS_STRAY_KEYS, 1)) return;
   throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
 }

@@ -5,8 +5,8 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { wordsOf } from '@torc/base/bytes';
-import { type Level, levelNumber, levelOfNumber } from '@torc/base/level';
+import { dataViewOf } from '@torc/base/bytes';
+import { type Level, encodeLevel, decodeLevel } from '@torc/base/consistency-level';
 import { writeVarint } from '@torc/base/varint';
 
 const VERSION = 1;
@@ -14,14 +14,14 @@ const COMMANDS = 0;
 const RESULTS = 1;
 
 const WRITES = 1;
-const IS_AGAIN = 2;
+const IS_RETRY = 2;
 const IS_FETCH = 4;
 const FOLLOWS = 8;
 
 /** Upper bound on the size of a message header, of a command without its body, and of a result without its reply. */
-export const HEAD_BYTES = 56;
+export const MAX_HEADER_BYTES = 56;
 
-export interface SentCommand {
+export interface ForwardedCommand {
   /**
    * The sequence number of the request at the sending node. The request id consists of this number, the sender's node
    * id, and the id of the sender's current boot.
@@ -33,18 +33,18 @@ export interface SentCommand {
    * The hash range of the command's keys. It is sent instead of a partition number, because the receiver may number
    * partitions differently during a split.
    */
-  readonly arc: number;
+  readonly rangeId: number;
   /**
    * The coordinator's hybrid logical clock timestamp when it first sent the command to a leader that may have executed
    * it. A retried read has the timestamp of a later write of its chain that may have run, or 0.
    */
-  readonly firstSent: number;
+  readonly firstSentStamp: number;
   /** The command must start within this many ms of being sent, or not at all. */
   readonly withinMs: number;
   readonly level: Level;
   readonly writes: boolean;
   /** Whether this is a retry of a command that may already have run. */
-  readonly isAgain: boolean;
+  readonly isRetry: boolean;
   /**
    * Set for a request that reads raw records from any replica. Its body is a list of keys, and its reply has that
    * replica's records.
@@ -72,7 +72,7 @@ export interface SentCommand {
  * - `running`: the command is long, or waits for a long one. Another result follows.
  * - `behind`: the command did not run, because it must wait for the result of the command that it follows.
  */
-export const ENDS = [
+export const RESULT_KINDS = [
   'answered',
   'done',
   'unknown',
@@ -84,12 +84,12 @@ export const ENDS = [
   'behind',
 ] as const;
 
-export type EndKind = (typeof ENDS)[number];
+export type ResultKind = (typeof RESULT_KINDS)[number];
 
-export interface SentEnd {
+export interface ForwardedResult {
   readonly count: number;
   readonly attempt: number;
-  readonly what: EndKind;
+  readonly kind: ResultKind;
   readonly reply: ByteRange;
   readonly leader: number;
 }
@@ -97,39 +97,39 @@ export interface SentEnd {
 export interface CommandsMessage {
   readonly type: 'commands';
   /** A random id of the sender's current boot. */
-  readonly life: number;
+  readonly bootId: number;
   /** A lower bound on the receiver's monotonic clock at the time of sending. */
   readonly sentMs: number;
-  readonly commands: readonly SentCommand[];
+  readonly commands: readonly ForwardedCommand[];
 }
 
 export interface ResultsMessage {
   readonly type: 'results';
   /** The time on the sending node's monotonic clock when it sent this message. */
   readonly nowMs: number;
-  readonly results: readonly SentEnd[];
+  readonly results: readonly ForwardedResult[];
 }
 
 /** Writes the message header. It must be followed by `count` calls of `writeCommand`. */
-export function writeCommandsHead(writer: ByteWriter, life: number, sentMs: number, count: number): void {
+export function writeCommandsHead(writer: ByteWriter, bootId: number, sentMs: number, count: number): void {
   writer.u8(VERSION);
   writer.u8(COMMANDS);
-  writer.varint(life);
+  writer.varint(bootId);
   writer.varint(sentMs);
   writer.varint(count);
 }
 
-export function writeCommand(writer: ByteWriter, command: SentCommand): void {
+export function writeCommand(writer: ByteWriter, command: ForwardedCommand): void {
   const { body, gap } = command;
-  let at = writer.grow(HEAD_BYTES + body.length);
+  let at = writer.grow(MAX_HEADER_BYTES + body.length);
   const { bytes } = writer;
-  const flags = (command.writes ? WRITES : 0) | (command.isAgain ? IS_AGAIN : 0) | (command.isFetch ? IS_FETCH : 0);
+  const flags = (command.writes ? WRITES : 0) | (command.isRetry ? IS_RETRY : 0) | (command.isFetch ? IS_FETCH : 0);
   bytes[at] = gap > 0 ? flags | FOLLOWS : flags;
-  bytes[at + 1] = levelNumber(command.level);
+  bytes[at + 1] = encodeLevel(command.level);
   at = writeVarint(bytes, at + 2, command.count);
   at = writeVarint(bytes, at, command.attempt);
-  at = writeVarint(bytes, at, command.arc);
-  at = writeVarint(bytes, at, command.firstSent);
+  at = writeVarint(bytes, at, command.rangeId);
+  at = writeVarint(bytes, at, command.firstSentStamp);
   at = writeVarint(bytes, at, command.withinMs);
   if (gap > 0) at = writeVarint(bytes, at, gap);
   at = writeVarint(bytes, at, body.length);
@@ -137,7 +137,7 @@ export function writeCommand(writer: ByteWriter, command: SentCommand): void {
   writer.end = at + body.length;
 }
 
-/** Writes the message header. It must be followed by `count` calls of `writeEnd`. */
+/** Writes the message header. It must be followed by `count` calls of `writeResult`. */
 export function writeResultsHead(writer: ByteWriter, nowMs: number, count: number): void {
   writer.u8(VERSION);
   writer.u8(RESULTS);
@@ -145,12 +145,12 @@ export function writeResultsHead(writer: ByteWriter, nowMs: number, count: numbe
   writer.varint(count);
 }
 
-export function writeEnd(writer: ByteWriter, { count, attempt, what, leader, reply }: SentEnd): void {
-  let at = writer.grow(HEAD_BYTES);
+export function writeResult(writer: ByteWriter, { count, attempt, kind, leader, reply }: ForwardedResult): void {
+  let at = writer.grow(MAX_HEADER_BYTES);
   const { bytes } = writer;
   at = writeVarint(bytes, at, count);
   at = writeVarint(bytes, at, attempt);
-  bytes[at] = what === 'answered' ? 0 : ENDS.indexOf(what);
+  bytes[at] = kind === 'answered' ? 0 : RESULT_KINDS.indexOf(kind);
   at = writeVarint(bytes, at + 1, leader);
   writer.end = writeVarint(bytes, at, reply.length);
   writer.range(reply);
@@ -166,11 +166,11 @@ export function decodeCommandMessage(bytes: Uint8Array): CommandsMessage | Resul
     type === COMMANDS
       ? {
           type: 'commands',
-          life: reader.varint(),
+          bootId: reader.varint(),
           sentMs: reader.varint(),
           commands: readList(reader, readCommand),
         }
-      : { type: 'results', nowMs: reader.varint(), results: readEnds(reader, bytes) };
+      : { type: 'results', nowMs: reader.varint(), results: readResults(reader, bytes) };
   reader.require(reader.isDone, 'bytes are left over');
   return message;
 }
@@ -184,20 +184,20 @@ function readList<T>(reader: ByteReader, read: (reader: ByteReader, index: numbe
   return items;
 }
 
-function readCommand(reader: ByteReader, index: number): SentCommand {
+function readCommand(reader: ByteReader, index: number): ForwardedCommand {
   const flags = reader.u8();
   reader.require(flags < 2 * FOLLOWS, 'unknown flag');
-  const level = levelOfNumber(reader.u8());
+  const level = decodeLevel(reader.u8());
   reader.require(level !== undefined, 'unknown consistency level');
   return {
     count: reader.varint(),
     attempt: reader.varint(),
-    arc: reader.varint(),
-    firstSent: reader.varint(),
+    rangeId: reader.varint(),
+    firstSentStamp: reader.varint(),
     withinMs: reader.varint(),
     level,
     writes: (flags & WRITES) !== 0,
-    isAgain: (flags & IS_AGAIN) !== 0,
+    isRetry: (flags & IS_RETRY) !== 0,
     isFetch: (flags & IS_FETCH) !== 0,
     gap: (flags & FOLLOWS) === 0 ? 0 : readGap(reader, index),
     body: reader.raw(reader.varint()),
@@ -210,17 +210,17 @@ function readGap(reader: ByteReader, index: number): number {
   return gap;
 }
 
-function readEnds(reader: ByteReader, bytes: Uint8Array): SentEnd[] {
-  const words = wordsOf(bytes);
-  return readList(reader, () => readEnd(reader, bytes, words));
+function readResults(reader: ByteReader, bytes: Uint8Array): ForwardedResult[] {
+  const words = dataViewOf(bytes);
+  return readList(reader, () => readResult(reader, bytes, words));
 }
 
-function readEnd(reader: ByteReader, bytes: Uint8Array, words: DataView): SentEnd {
+function readResult(reader: ByteReader, bytes: Uint8Array, words: DataView): ForwardedResult {
   const count = reader.varint();
   const attempt = reader.varint();
-  const what = ENDS[reader.u8()];
-  reader.require(what !== undefined, 'unknown result kind');
+  const kind = RESULT_KINDS[reader.u8()];
+  reader.require(kind !== undefined, 'unknown result kind');
   const leader = reader.varint();
   const start = reader.take(reader.varint());
-  return { count, attempt, what, leader, reply: new ByteRange(bytes, words, start, reader.at) };
+  return { count, attempt, kind, leader, reply: new ByteRange(bytes, words, start, reader.at) };
 }

@@ -2,18 +2,18 @@
  * The leader's state for one attempt to run a request, which came from a peer or from a local client. The state is kept
  * until the result has been sent back.
  */
-import { ByteRange, NO_RANGE } from '@torc/base/byte-range';
-import type { Level } from '@torc/base/level';
+import { ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
+import type { Level } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { CommandResult } from '../request.ts';
-import type { EndKind, SentCommand, SentEnd } from './command-codec.ts';
+import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
 import type { UnloggedReplies } from './unlogged-replies.ts';
 
 /** The node that forwarded a message of commands. All commands in the message share one instance. */
-export interface Sender {
+export interface RequestSender {
   readonly node: number;
   /** A random id of the sender's current boot. */
-  readonly life: number;
+  readonly bootId: number;
   /**
    * When the sender sent the commands, expressed on this node's monotonic clock. It is a lower bound: they may have
    * been sent later.
@@ -23,23 +23,23 @@ export interface Sender {
    * Receives the result of each command. It is not called if this node goes down or the command's deadline passes
    * first.
    */
-  onEnd(end: SentEnd): void;
+  onEnd(end: ForwardedResult): void;
 }
 
 /**
  * One attempt of a request on the leader. The same object also serves as the request id and as the result, which saves
  * allocations.
  */
-export class ForwardedRequest implements RequestId, SentEnd {
+export class ForwardedRequest implements RequestId, ForwardedResult {
   readonly node: number;
   readonly boot: number;
   readonly count: number;
   readonly attempt: number;
   readonly partition: number;
-  readonly firstSent: number;
+  readonly firstSentStamp: number;
   readonly level: Level;
   readonly writes: boolean;
-  readonly isAgain: boolean;
+  readonly isRetry: boolean;
 
   /** The runner recognizes a command that it has suspended by this array, so a retry adopts the earlier attempt's. */
   body: Uint8Array;
@@ -56,8 +56,8 @@ export class ForwardedRequest implements RequestId, SentEnd {
   progress: 'stopped' | 'paused' | 'unchanged' | 'logged' = 'stopped';
   /** The replies of the pipelined commands that ran directly before this one and wrote nothing to the log. */
   unlogged: UnloggedReplies | undefined = undefined;
-  what: EndKind = 'answered';
-  reply: ByteRange = NO_RANGE;
+  kind: ResultKind = 'answered';
+  reply: ByteRange = EMPTY_RANGE;
   leader = 0;
   heldBy: CommandResult['heldBy'] = undefined;
   /** The sequence number of the replication append that carries the request's changes. */
@@ -68,20 +68,20 @@ export class ForwardedRequest implements RequestId, SentEnd {
    * been idle it can be far too early.
    */
   untilMs: number | undefined = undefined;
-  readonly #sender: Sender;
+  readonly #sender: RequestSender;
 
-  constructor(sender: Sender, command: SentCommand, partition: number) {
+  constructor(sender: RequestSender, command: ForwardedCommand, partition: number) {
     this.#sender = sender;
     this.node = sender.node;
-    this.boot = sender.life;
+    this.boot = sender.bootId;
     this.count = command.count;
     this.attempt = command.attempt;
     this.partition = partition;
-    this.firstSent = command.firstSent;
+    this.firstSentStamp = command.firstSentStamp;
     this.withinMs = command.withinMs;
     this.level = command.level;
     this.writes = command.writes;
-    this.isAgain = command.isAgain;
+    this.isRetry = command.isRetry;
     this.body = command.body;
   }
 
@@ -106,7 +106,7 @@ export class ForwardedRequest implements RequestId, SentEnd {
   ranEarlier(number: number, reply: Uint8Array): void {
     this.number = number;
     this.reply = ByteRange.of(reply);
-    if (reply.length === 0) this.what = 'done';
+    if (reply.length === 0) this.kind = 'done';
   }
 
   /** Sends the request's recorded outcome, with `reply`, to the node that sent the request. */
@@ -117,13 +117,13 @@ export class ForwardedRequest implements RequestId, SentEnd {
 
   /** Tells the sender that the request is still in progress. */
   reportRunning(): void {
-    this.#sender.onEnd({ count: this.count, attempt: this.attempt, what: 'running', reply: NO_RANGE, leader: 0 });
+    this.#sender.onEnd({ count: this.count, attempt: this.attempt, kind: 'running', reply: EMPTY_RANGE, leader: 0 });
   }
 
   /** Sends a result that has no reply. */
-  end(what: EndKind, leader = 0): void {
-    this.what = what;
+  end(kind: ResultKind, leader = 0): void {
+    this.kind = kind;
     this.leader = leader;
-    this.answer(NO_RANGE);
+    this.answer(EMPTY_RANGE);
   }
 }

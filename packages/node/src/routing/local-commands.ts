@@ -7,19 +7,19 @@
  * fast path has no such id, so neither is possible. The fast path is therefore used only while the partition's
  * followers are responding, and no earlier command or hint is waiting for that partition.
  */
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { Engine } from '@torc/storage/engine';
-import type { LeaderRing } from '../replication/leader-ring.ts';
-import type { LocalApi } from '../request.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
+import type { LocalFastPath } from '../request.ts';
 import type { RunningCommand } from '../store/running-command.ts';
 import type { ExpiredDeletes } from './expired-deletes.ts';
 import type { RequestCounts } from './request-counts.ts';
 
-export interface LocalParts {
+export interface LocalCommandsParts {
   readonly engine: Engine;
   readonly running: RunningCommand;
-  readonly leaders: Pick<LeaderRing, 'hasCopy' | 'partitions'>;
+  readonly leaders: Pick<ReplicationHost, 'hasCompleteReplica' | 'partitions'>;
   /** The commands that are waiting for a leader, by partition. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
@@ -31,9 +31,9 @@ export interface LocalParts {
   onAppend(batch: number, number: number): void;
 }
 
-export class LocalCommands implements LocalApi {
-  readsCopy = false;
-  readonly #parts: LocalParts;
+export class LocalCommands implements LocalFastPath {
+  readsLocalReplica = false;
+  readonly #parts: LocalCommandsParts;
   #leadership: Leadership | undefined;
   #partition = 0;
   /**
@@ -48,7 +48,7 @@ export class LocalCommands implements LocalApi {
   #batch = 0;
   #number = 0;
 
-  constructor(parts: LocalParts) {
+  constructor(parts: LocalCommandsParts) {
     this.#parts = parts;
   }
 
@@ -68,13 +68,13 @@ export class LocalCommands implements LocalApi {
     if (leadership === undefined || partition === undefined) return false;
     this.#partition = partition;
     this.#isStrict = level === 'strict';
-    this.readsCopy = false;
+    this.readsLocalReplica = false;
     if (level !== 'quorum') {
       if (writes ? !this.#isStrict : level !== 'one' && level !== 'local_one' && level !== 1) return false;
-      this.readsCopy = !writes && leaders.hasCopy(partition) && !leadership.hints.has(partition);
-      if (this.readsCopy) return true;
+      this.readsLocalReplica = !writes && leaders.hasCompleteReplica(partition) && !leadership.hints.has(partition);
+      if (this.readsLocalReplica) return true;
     }
-    if (!leadership.isFollowed(partition) || (held.size > 0 && held.has(partition))) return false;
+    if (!leadership.hasRecentQuorum(partition) || (held.size > 0 && held.has(partition))) return false;
     if (!leadership.hints.areDelivered(partition, Number.POSITIVE_INFINITY)) return false;
     running.begin(0);
     return true;
@@ -84,11 +84,11 @@ export class LocalCommands implements LocalApi {
     const { counts, engine, running } = this.#parts;
     // For a read that was served from the local replica, check again that the replica is complete. If the read hit a
     // damaged block, the replica has been marked incomplete in the meantime.
-    if (this.readsCopy) return this.#parts.leaders.hasCopy(this.#partition);
+    if (this.readsLocalReplica) return this.#parts.leaders.hasCompleteReplica(this.#partition);
     const changes = running.end();
     if (changes === undefined) {
       if (this.#isStrict || running.expired !== undefined) return false;
-      if (this.#leadership?.isSure(this.#partition, askedMs) !== true) return false;
+      if (this.#leadership?.canReadUnderLease(this.#partition, askedMs) !== true) return false;
       counts.localReads += 1;
       return true;
     }
@@ -109,6 +109,6 @@ export class LocalCommands implements LocalApi {
   }
 
   cancel(): void {
-    if (!this.readsCopy) this.#parts.running.end();
+    if (!this.readsLocalReplica) this.#parts.running.end();
   }
 }

@@ -19,7 +19,7 @@ const MAX_BATCH_SIZE = 1024;
 const MIN_BATCH_SIZE = 8;
 
 /** The requests of a chain that are sent in one message. */
-export class Batch {
+export class RequestBatch {
   #size = 0;
   readonly #writtenKeys = new Set<number>();
   #writesUnknownKeys = false;
@@ -64,7 +64,7 @@ export function unlink(request: RoutedRequest): void {
 /** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */
 export function laterWriteStamp(request: RoutedRequest): number {
   for (let later = request.next; later !== undefined; later = later.next) {
-    if (later.mayHaveWritten) return later.firstSent;
+    if (later.mayHaveWritten) return later.firstSentStamp;
   }
   return 0;
 }
@@ -76,7 +76,7 @@ export function laterWriteStamp(request: RoutedRequest): number {
 export function keepsOrderWithoutLeader(request: RoutedRequest): boolean {
   const { keys, writes } = request;
   for (let earlier = request.previous; earlier !== undefined; earlier = earlier.previous) {
-    if (earlier.weak === undefined || ((writes || earlier.writes) && overlap(keys, earlier.keys))) return false;
+    if (earlier.leaderless === undefined || ((writes || earlier.writes) && overlap(keys, earlier.keys))) return false;
   }
   for (let later = request.next; later !== undefined; later = later.next) {
     if (later.mayHaveWritten && overlap(keys, later.keys)) return false;

@@ -7,16 +7,16 @@ import type { RejectionCode } from '../outcome.ts';
 export type RequestKind = 'read' | 'write';
 
 /** `here`: run for a local client. `forwarded`: sent to the leader. `for-peer`: run for another node's client. */
-export type RoutedWhere = 'here' | 'forwarded' | 'for-peer';
+export type RouteKind = 'here' | 'forwarded' | 'for-peer';
 
 /**
  * The outcome of a request, as a metric label. Once `MAX_ENDS` distinct outcomes have been counted, new rejection codes
  * count as `other`.
  */
-export type EndedHow = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredEnd;
+export type OutcomeLabel = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredOutcome;
 
 /** Outcomes that no longer occur. They are kept because their metric labels are public. */
-type RetiredEnd = 'needs-register' | 'elsewhere';
+type RetiredOutcome = 'needs-register' | 'elsewhere';
 
 /**
  * Maximum number of distinct request outcomes that get their own counter. The outcomes include rejection codes received
@@ -26,7 +26,7 @@ type RetiredEnd = 'needs-register' | 'elsewhere';
 const MAX_ENDS = 32;
 
 export class RequestCounts {
-  readonly #ends = { read: new Map<EndedHow, number>(), write: new Map<EndedHow, number>() };
+  readonly #ends = { read: new Map<OutcomeLabel, number>(), write: new Map<OutcomeLabel, number>() };
   readonly #routes = {
     read: { here: 0, forwarded: 0, 'for-peer': 0 },
     write: { here: 0, forwarded: 0, 'for-peer': 0 },
@@ -46,30 +46,30 @@ export class RequestCounts {
   #answered = 0;
   #applied = 0;
 
-  get ends(): Readonly<Record<RequestKind, ReadonlyMap<EndedHow, number>>> {
+  get ends(): Readonly<Record<RequestKind, ReadonlyMap<OutcomeLabel, number>>> {
     this.#addUp();
     return this.#ends;
   }
 
-  get routes(): Readonly<Record<RequestKind, Readonly<Record<RoutedWhere, number>>>> {
+  get routes(): Readonly<Record<RequestKind, Readonly<Record<RouteKind, number>>>> {
     this.#addUp();
     return this.#routes;
   }
 
-  routed(kind: RequestKind, where: RoutedWhere): void {
+  routed(kind: RequestKind, where: RouteKind): void {
     const routes = kind === 'read' ? this.#routes.read : this.#routes.write;
     if (where === 'forwarded') routes.forwarded += 1;
     else if (where === 'here') routes.here += 1;
     else routes['for-peer'] += 1;
   }
 
-  endedSo(kind: RequestKind, code: EndedHow): void {
+  countOutcome(kind: RequestKind, code: OutcomeLabel): void {
     if (kind === 'read' && code === 'answered') this.#answered += 1;
     else if (kind === 'write' && code === 'applied') this.#applied += 1;
     else this.#add(kind, code, 1);
   }
 
-  #add(kind: RequestKind, code: EndedHow, times: number): void {
+  #add(kind: RequestKind, code: OutcomeLabel, times: number): void {
     const ends = this.#ends[kind];
     const how = ends.has(code) || ends.size < MAX_ENDS ? code : 'other';
     ends.set(how, (ends.get(how) ?? 0) + times);

@@ -9,49 +9,49 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { PIPELINES, SCRIPTS } from '@torc/base/ports/transport';
+import { FEATURE_PIPELINES, FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
-import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
-import type { Notice } from '@torc/cluster/replication/outbox';
-import { isArc } from '@torc/cluster/ring/doubling';
+import type { ProtocolNotice } from '@torc/cluster/replication/outbox';
+import { isRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
-import { Gathered, listOf } from '../hints/gathered.ts';
+import { MergedRecords, encodeChangeList } from '../hints/merged-records.ts';
 import { HintMaker } from '../hints/hint-maker.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
-import { Nearby } from '../hints/nearby.ts';
-import { WeakCommand, type WeakHost } from '../hints/weak-command.ts';
-import type { LeaderRing, ReplicationObserver } from '../replication/leader-ring.ts';
-import type { CommandRunner, RoutedRequest, RequestOutcome, WithoutMajority, LeaderApi } from '../request.ts';
+import { LocalReader } from '../hints/local-reader.ts';
+import { LeaderlessCommand, type LeaderlessHost } from '../hints/leaderless-command.ts';
+import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
+import type { CommandRunner, RoutedRequest, RequestOutcome, NoMajorityPolicy, RouterApi } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejected } from '../outcome.ts';
-import type { Needs } from '../shared-parts.ts';
-import { SKEW_MS, decoded } from '../peers/receive-message.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
-import { ForwardedRequest, type Sender } from './forwarded-request.ts';
-import { Execution, type ExpireOutcome } from './execution.ts';
-import { type CommandsMessage, decodeCommandMessage, type SentEnd } from './command-codec.ts';
-import { Commands, DOUBLED } from './commands.ts';
-import { Forwarding } from './forwarding.ts';
+import { ForwardedRequest, type RequestSender } from './forwarded-request.ts';
+import { LeaderExecutor, type ExpireOutcome } from './leader-executor.ts';
+import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
+import { CommandCoordinator, PARTITIONS_SPLIT_MESSAGE } from './command-coordinator.ts';
+import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
 import { LayoutPause } from './layout-pause.ts';
 import { LocalCommands } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
-export interface RouterParts extends Needs<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
-  readonly leaders: LeaderRing;
+export interface RouterParts extends Dependencies<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
+  readonly leaders: ReplicationHost;
   readonly affinity: LeaderAffinity;
   /**
    * A random id that identifies this run of the node's process. The node's boot counter cannot serve as that id,
    * because it restarts from 1 on a new disk.
    */
-  readonly life: number;
-  readonly withoutMajority: WithoutMajority;
+  readonly bootId: number;
+  readonly withoutMajority: NoMajorityPolicy;
   readonly policy: HintPolicy;
 }
 
 /** The dependencies that the router's components share. */
-interface Shared extends RouterParts, Pick<LeaderRing, 'copies' | 'appends' | 'wake'> {
+interface Shared extends RouterParts, Pick<ReplicationHost, 'store' | 'appends' | 'wake'> {
   runner(): CommandRunner;
   partitions(): Partitions;
   leadership(): Leadership | undefined;
@@ -60,7 +60,7 @@ interface Shared extends RouterParts, Pick<LeaderRing, 'copies' | 'appends' | 'w
 /** The connection on which a peer's commands arrive. */
 interface Caller {
   readonly sinceMs: number;
-  readonly onEnd: Sender['onEnd'];
+  readonly onEnd: RequestSender['onEnd'];
 }
 
 /**
@@ -71,11 +71,11 @@ const NO_PARTITION = -1;
 
 const FETCH = {
   attempt: 0,
-  firstSent: 0,
+  firstSentStamp: 0,
   withinMs: 0,
   level: 'one',
   writes: false,
-  isAgain: false,
+  isRetry: false,
   isFetch: true,
   gap: 0,
 } as const;
@@ -86,7 +86,7 @@ const FETCH = {
  */
 const STAND_IN_FETCH = { ...FETCH, level: 'quorum' } as const;
 
-export class Router implements LeaderApi, ReplicationObserver {
+export class Router implements RouterApi, ReplicationObserver {
   readonly routes: Routes;
   readonly local: LocalCommands;
   /** Request counters. A client's command that was split among several leaders counts once per leader. */
@@ -94,10 +94,10 @@ export class Router implements LeaderApi, ReplicationObserver {
   /** Commands that needed a leader but were served without one. */
   sloppyCommands = 0;
   readonly #parts: Shared;
-  readonly #commands: Commands;
-  readonly #execution: Execution;
-  readonly #forwarding: Forwarding;
-  readonly #weakHost: WeakHost;
+  readonly #coordinator: CommandCoordinator;
+  readonly #executor: LeaderExecutor;
+  readonly #forwarding: ForwardingQueues;
+  readonly #leaderlessHost: LeaderlessHost;
   readonly #pause: LayoutPause;
   readonly #callers = new Map<number, Caller>();
   /** The commands that this node has sent to itself in this event-loop turn, which count as one message. */
@@ -105,9 +105,9 @@ export class Router implements LeaderApi, ReplicationObserver {
   /** The number of such commands in earlier turns. */
   #earlierOwnCount = 0;
   #runner: CommandRunner | undefined;
-  readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#commands.unsent(to, counts);
+  readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
   readonly #partitionOf = (named: number): number =>
-    isArc(named) ? (this.#parts.partitions().ofArc(named) ?? NO_PARTITION) : named;
+    isRangeId(named) ? (this.#parts.partitions().ofRange(named) ?? NO_PARTITION) : named;
 
   constructor(given: RouterParts) {
     const { leaders, peers } = given;
@@ -115,18 +115,18 @@ export class Router implements LeaderApi, ReplicationObserver {
     const { identity, ports, stamps } = parts.node;
     const { clock } = ports;
     const [routes, node] = [new Routes(parts), identity.actor];
-    const onEnd = (end: SentEnd): void => this.#commands.took(node, end);
+    const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
     this.#parts = parts;
     this.routes = routes;
     this.#pause = new LayoutPause(clock);
-    this.#execution = new Execution({
+    this.#executor = new LeaderExecutor({
       ...parts,
       routes,
-      allSupportScripts: () => parts.ring.others.every((peer) => peers.knownFeatures.has(peer, SCRIPTS)),
+      allSupportScripts: () => parts.ring.others.every((peer) => peers.knownFeatures.has(peer, FEATURE_SCRIPTS)),
     });
-    this.#forwarding = new Forwarding({ ...parts, clock, stamps });
-    this.#weakHost = this.#makeWeakHost();
-    this.#commands = new Commands({
+    this.#forwarding = new ForwardingQueues({ ...parts, clock, stamps });
+    this.#leaderlessHost = this.#makeLeaderlessHost();
+    this.#coordinator = new CommandCoordinator({
       ...parts,
       clock,
       node,
@@ -135,25 +135,25 @@ export class Router implements LeaderApi, ReplicationObserver {
       busy: peers.busy,
       stamp: () => stamps.advance(),
       hints: () =>
-        parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.copies.hinted.count === 0 },
+        parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.store.hinted.count === 0 },
       sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
       send: (to, request, sentMs) => {
         if (to !== node) request.place = this.#forwarding.send(to, request);
-        else this.#runOwn({ node, life: parts.life, sentMs, onEnd }, request);
+        else this.#runOwn({ node, bootId: parts.bootId, sentMs, onEnd }, request);
       },
       gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
-      keepsOrder: (to) => to === node || peers.knownFeatures.has(to, PIPELINES),
-      allKeepOrder: () => peers.knownFeatures.lacking(PIPELINES).length === 0,
-      weaken: (request, onWeakEnd) => this.#weaken(request, onWeakEnd),
+      keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINES),
+      allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINES).length === 0,
+      prepareLeaderless: (request, onLeaderlessEnd) => this.#prepareLeaderless(request, onLeaderlessEnd),
       suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
     });
     this.local = new LocalCommands({
       engine: parts.node.engine,
       running: parts.node.recordStore.running,
       leaders,
-      held: this.#commands.held,
+      held: this.#coordinator.held,
       counts: this.counts,
-      expiredDeletes: this.#execution.expiredDeletes,
+      expiredDeletes: this.#executor.expiredDeletes,
       onAppend: (batch, number) => {
         parts.appends.wrote(batch, number);
         parts.wake();
@@ -166,12 +166,12 @@ export class Router implements LeaderApi, ReplicationObserver {
     peers.handlers.on('left', (peer) => this.#onLeft(peer));
   }
 
-  get withoutMajority(): WithoutMajority {
+  get withoutMajority(): NoMajorityPolicy {
     return this.#parts.withoutMajority;
   }
 
-  get gatheredAt(): number | undefined {
-    return this.#parts.affinity.gatheredAt;
+  get colocatedAt(): number | undefined {
+    return this.#parts.affinity.colocatedAt;
   }
 
   /**
@@ -179,15 +179,15 @@ export class Router implements LeaderApi, ReplicationObserver {
    * counted.
    */
   get open(): number {
-    return this.#commands.open;
+    return this.#coordinator.open;
   }
 
   get holdsCommands(): boolean {
-    return this.#commands.held.size > 0;
+    return this.#coordinator.held.size > 0;
   }
 
   get oldestSent(): number {
-    return this.#commands.oldestSent;
+    return this.#coordinator.oldestSent;
   }
 
   /** Whether this node holds hints for a partition that currently has no majority. */
@@ -205,8 +205,8 @@ export class Router implements LeaderApi, ReplicationObserver {
     return this.#parts.leaders.partitions.at(db, position);
   }
 
-  arcAt(db: number, position: number): number | undefined {
-    return this.#parts.leaders.partitions.arcAt(db, position);
+  rangeIdAt(db: number, position: number): number | undefined {
+    return this.#parts.leaders.partitions.rangeIdAt(db, position);
   }
 
   admits(partition: number, db: number): boolean {
@@ -221,7 +221,7 @@ export class Router implements LeaderApi, ReplicationObserver {
   /** Whether no command of this node's clients is in progress in the partitions that are about to be switched. */
   isDrained(): boolean {
     const { partitions } = this.#parts.leaders;
-    return !this.#commands.hasOpen((partition) => partitions.isSwitching(partition));
+    return !this.#coordinator.hasOpen((partition) => partitions.isSwitching(partition));
   }
 
   leaderOf(partition: number): number | undefined {
@@ -229,60 +229,60 @@ export class Router implements LeaderApi, ReplicationObserver {
   }
 
   run(request: RoutedRequest): void {
-    const partition = this.#parts.leaders.partitions.ofArc(request.arc);
-    if (partition === undefined) return request.onEnd(rejected('unavailable', DOUBLED));
+    const partition = this.#parts.leaders.partitions.ofRange(request.rangeId);
+    if (partition === undefined) return request.onEnd(rejected('unavailable', PARTITIONS_SPLIT_MESSAGE));
     const refusal = this.routes.refusal(partition);
     if (refusal !== undefined) return request.onEnd(refusal);
-    this.#commands.run(request, partition);
+    this.#coordinator.run(request, partition);
     this.#parts.wake();
   }
 
   mayFollow(request: RoutedRequest): boolean {
-    return this.#commands.mayFollow(request);
+    return this.#coordinator.mayFollow(request);
   }
 
-  /** Deletes the key's values that have expired at `cutoffMs`. See `Execution.expire`. */
+  /** Deletes the key's values that have expired at `cutoffMs`. See `LeaderExecutor.expire`. */
   expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
-    return this.#execution.expire(partition, key, cutoffMs);
+    return this.#executor.expire(partition, key, cutoffMs);
   }
 
-  /** See `Execution.writeAside`. */
+  /** See `LeaderExecutor.writeAside`. */
   writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
-    return this.#execution.writeAside(partition, work, completes);
+    return this.#executor.writeAside(partition, work, completes);
   }
 
-  /** See `Execution.runningRequest`. */
+  /** See `LeaderExecutor.runningRequest`. */
   get runningRequest(): RequestId | undefined {
-    return this.#execution.runningRequest;
+    return this.#executor.runningRequest;
   }
 
   onActivity(peer: number): void {
-    this.#commands.heard(peer);
+    this.#coordinator.onMessage(peer);
   }
 
-  onNotice(notice: Notice, nowMs: number): void {
-    if (notice.type === 'committed') this.#execution.committed(notice.token);
-    else if (notice.type === 'unknown') this.#execution.left(notice.token);
-    else if (notice.type === 'left') this.#execution.steppedDown(notice.partition);
+  onNotice(notice: ProtocolNotice, nowMs: number): void {
+    if (notice.type === 'committed') this.#executor.committed(notice.token);
+    else if (notice.type === 'unknown') this.#executor.returnToSender(notice.token);
+    else if (notice.type === 'left') this.#executor.steppedDown(notice.partition);
     else if (notice.type === 'serves') {
-      this.#execution.serves(notice.partition, nowMs);
-      this.#commands.goOn(notice.partition);
+      this.#executor.becameLeader(notice.partition, nowMs);
+      this.#coordinator.retryHeld(notice.partition);
       this.#parts.node.collector.sweepSoon(this.#parts.partitions().rangesOf(notice.partition));
     }
   }
 
   onTick(nowMs: number): void {
     const { affinity, leaders } = this.#parts;
-    this.routes.look(nowMs);
-    this.#commands.tick(nowMs);
+    this.routes.updateReachability(nowMs);
+    this.#coordinator.tick(nowMs);
     const { leadership } = leaders;
-    if (leadership !== undefined) affinity.tick(leadership, this.counts, this.#execution.servesAny, nowMs);
+    if (leadership !== undefined) affinity.tick(leadership, this.counts, this.#executor.servesAny, nowMs);
   }
 
   onTurnEnd(nowMs: number): void {
     this.#pause.update(this.#parts.leaders.partitions);
-    this.#execution.endTurn(nowMs);
-    this.#commands.endTurn(nowMs);
+    this.#executor.endTurn(nowMs);
+    this.#coordinator.endTurn(nowMs);
     this.#forwarding.flush(nowMs, this.#onUnsent);
     this.#earlierOwnCount += this.#ownRequests.length;
     if (this.#ownRequests.length > 0) this.#ownRequests = [];
@@ -294,19 +294,19 @@ export class Router implements LeaderApi, ReplicationObserver {
 
   onRestart(): void {
     this.local.use(this.#parts.leaders.leadership);
-    this.#execution.leaveAll();
+    this.#executor.returnAllToSenders();
   }
 
   onSplit(): void {
-    this.#commands.onSplit((arc) => this.#parts.partitions().ofArc(arc));
-    this.#execution.onSplit();
+    this.#coordinator.onSplit((rangeId) => this.#parts.partitions().ofRange(rangeId));
+    this.#executor.onSplit();
   }
 
   #share(parts: RouterParts): Shared {
     const { leaders } = parts;
     return {
       ...parts,
-      copies: leaders.copies,
+      store: leaders.store,
       appends: leaders.appends,
       runner: () => {
         assert(this.#runner !== undefined, 'the router must be started before a command runs');
@@ -319,13 +319,13 @@ export class Router implements LeaderApi, ReplicationObserver {
   }
 
   /** Runs a command of this node's own client. Its result may be reported before this returns. */
-  #runOwn(sender: Sender, request: RoutedRequest): void {
+  #runOwn(sender: RequestSender, request: RoutedRequest): void {
     const own = this.#ownRequests;
     const previous = request.gap === 0 ? undefined : own[own.length - request.gap];
     const forwarded = new ForwardedRequest(sender, request, request.partition);
     request.place = this.#earlierOwnCount + own.length;
     own.push(forwarded);
-    this.#execution.execute(forwarded, sender.sentMs, previous);
+    this.#executor.execute(forwarded, sender.sentMs, previous);
     this.#parts.wake();
   }
 
@@ -342,21 +342,21 @@ export class Router implements LeaderApi, ReplicationObserver {
     const nowMs = this.#parts.node.ports.clock.monotonicMs();
     const receive = (): boolean => {
       const message = decodeCommandMessage(body);
-      this.#commands.heard(from);
+      this.#coordinator.onMessage(from);
       if (message.type === 'commands') this.#serve(from, message, nowMs);
       else {
-        this.#forwarding.clocks.heard(from, message.nowMs, nowMs);
-        for (const end of message.results) this.#commands.took(from, end);
+        this.#forwarding.clocks.update(from, message.nowMs, nowMs);
+        for (const end of message.results) this.#coordinator.onResult(from, end);
       }
       return true;
     };
-    return decoded(receive) === true;
+    return tryDecode(receive) === true;
   }
 
   #onLost(peer: number): void {
-    this.routes.look(this.#parts.node.ports.clock.monotonicMs());
+    this.routes.updateReachability(this.#parts.node.ports.clock.monotonicMs());
     this.#forwarding.lost(peer);
-    this.#commands.lost(peer);
+    this.#coordinator.lost(peer);
   }
 
   #onLeft(peer: number): void {
@@ -364,14 +364,14 @@ export class Router implements LeaderApi, ReplicationObserver {
     this.#forwarding.left(peer);
   }
 
-  #serve(from: number, { commands, life, sentMs }: CommandsMessage, receivedMs: number): void {
+  #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, receivedMs);
-    const sender: Sender = { node: from, life, sentMs, onEnd };
+    const sender: RequestSender = { node: from, bootId, sentMs, onEnd };
     let nowMs = receivedMs;
     let writes = 0;
     const requests: ForwardedRequest[] = [];
     for (const command of commands) {
-      const request = new ForwardedRequest(sender, command, this.#partitionOf(command.arc));
+      const request = new ForwardedRequest(sender, command, this.#partitionOf(command.rangeId));
       const previous = command.gap === 0 ? undefined : requests[requests.length - command.gap];
       requests.push(request);
       if (command.writes) writes += 1;
@@ -391,9 +391,9 @@ export class Router implements LeaderApi, ReplicationObserver {
       // Advance the hybrid logical clock to the time at which the command was first sent, so that the command never
       // runs at an earlier timestamp. Duplicate detection relies on this, because it expires remembered request ids by
       // timestamp.
-      this.#parts.node.stamps.adopt(command.firstSent, SKEW_MS);
+      this.#parts.node.stamps.adopt(command.firstSentStamp, MAX_CLOCK_SKEW_MS);
       if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
-      nowMs = this.#execution.execute(request, nowMs, previous);
+      nowMs = this.#executor.execute(request, nowMs, previous);
     }
     this.#parts.affinity.served(from, commands.length, writes);
   }
@@ -406,7 +406,7 @@ export class Router implements LeaderApi, ReplicationObserver {
   #callerOf(node: number, nowMs: number): Caller {
     const known = this.#callers.get(node);
     if (known !== undefined) return known;
-    const onEnd = (end: SentEnd): void => {
+    const onEnd = (end: ForwardedResult): void => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
       this.#forwarding.answer(node, end);
       this.#parts.wake();
@@ -417,34 +417,37 @@ export class Router implements LeaderApi, ReplicationObserver {
   }
 
   #fetch(request: ForwardedRequest): void {
-    const gathered = new Gathered();
-    const keys = gathered.addList(request.body);
-    this.#weakHost.nearby.read(keys, gathered, (hasCopy) => {
-      const showsHints = request.level === STAND_IN_FETCH.level && this.#weakHost.hints() !== undefined;
-      const reply = listOf(hasCopy || showsHints ? keys : [], (key) => gathered.get(key));
-      request.what = 'fetched';
-      request.answer(reply.length <= LEADER_LIMITS.changesBytes ? ByteRange.of(reply) : undefined);
+    const merged = new MergedRecords();
+    const keys = merged.addList(request.body);
+    this.#leaderlessHost.localReader.read(keys, merged, (hasCompleteReplica) => {
+      const showsHints = request.level === STAND_IN_FETCH.level && this.#leaderlessHost.hints() !== undefined;
+      const reply = encodeChangeList(hasCompleteReplica || showsHints ? keys : [], (key) => merged.get(key));
+      request.kind = 'fetched';
+      request.answer(reply.length <= REPLICATION_LIMITS.changesBytes ? ByteRange.of(reply) : undefined);
     });
   }
 
-  #weaken(request: RoutedRequest, onEnd: (outcome: RequestOutcome) => void): WeakCommand | 'never' | 'later' {
-    const demand = request.demand.weak;
+  #prepareLeaderless(
+    request: RoutedRequest,
+    onEnd: (outcome: RequestOutcome) => void,
+  ): LeaderlessCommand | 'never' | 'later' {
+    const demand = request.demand.leaderless;
     if (demand === undefined || (demand.isFallback && this.#parts.withoutMajority === 'refuse')) return 'never';
-    if (this.#weakHost.hints() === undefined) return 'later';
+    if (this.#leaderlessHost.hints() === undefined) return 'later';
     const keys = this.#parts.runner().hintableKeys(request.body);
-    const sentStamp = request.mayHaveWritten ? request.firstSent : 0;
+    const sentStamp = request.mayHaveWritten ? request.firstSentStamp : 0;
     // Without a leader, writes are stored as hints and delivered later. That is impossible in two cases, in which only
     // a leader can serve the command:
     // - The command does not support hints (`hintableKeys` returned undefined).
     // - A leader may already have run the write, and the database keeps concurrent versions (siblings). A hint could
     //   then make the write appear twice.
-    if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#weakHost.maker.keepsSiblings(key))))
+    if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#leaderlessHost.maker.keepsSiblings(key))))
       return 'never';
     if (demand.isFallback) this.sloppyCommands += 1;
-    return new WeakCommand(this.#weakHost, {
+    return new LeaderlessCommand(this.#leaderlessHost, {
       command: request,
       partition: () => request.partition,
-      id: { node: this.#parts.node.identity.actor, boot: this.#parts.life, count: request.count },
+      id: { node: this.#parts.node.identity.actor, boot: this.#parts.bootId, count: request.count },
       keys,
       demand,
       sentStamp,
@@ -452,24 +455,24 @@ export class Router implements LeaderApi, ReplicationObserver {
     });
   }
 
-  #makeWeakHost(): WeakHost {
+  #makeLeaderlessHost(): LeaderlessHost {
     const parts = this.#parts;
-    const { copies, node, recoveryStatus } = parts;
+    const { store, node, recoveryStatus } = parts;
     // While the node's disk may have been restored from an older copy, the node must not serve reads from that disk or
     // generate ids for new writes.
     const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? parts.leadership() : undefined);
-    const hasCopy = ({ bucket, position }: EngineKey): boolean =>
-      trusted()?.hasCopy(parts.partitions().at(bucket, position) ?? NO_PARTITION) === true;
+    const hasCompleteReplica = ({ bucket, position }: EngineKey): boolean =>
+      trusted()?.hasCompleteReplica(parts.partitions().at(bucket, position) ?? NO_PARTITION) === true;
     return {
       ...parts,
-      nearby: new Nearby({ node, hasCopy, hinted: () => copies.hinted }),
-      maker: new HintMaker(node, () => copies.hinted.memoryBytes >= parts.policy.hintBytes),
+      localReader: new LocalReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
+      maker: new HintMaker(node, () => store.hinted.memoryBytes >= parts.policy.hintBytes),
       hints: () => (trusted()?.isPlaced === true && parts.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
-      nextId: () => this.#commands.nextId(),
+      nextId: () => this.#coordinator.nextId(),
       standInsOf: (partition) => parts.partitions().standInsOf(partition),
-      fetch: (to, count, arc, body, isStandIn) =>
-        void this.#forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, arc, body }),
+      fetch: (to, count, rangeId, body, isStandIn) =>
+        void this.#forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),
     };
   }
 }

@@ -1,36 +1,40 @@
 /** Tracks where to send each partition's commands: its last known leader, and which replicas are reachable. */
 import type { Leadership } from '@torc/cluster/leadership';
-import { type Demand, demandOf, type Impossible } from '@torc/cluster/quorum/demand';
+import {
+  type QuorumRequirements,
+  quorumRequirementsOf,
+  type UnsatisfiableLevel,
+} from '@torc/cluster/quorum/requirements';
 import { PartitionMap } from '@torc/cluster/ring/partition-map';
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejected, type Rejected } from '../outcome.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from '../membership/ring-view.ts';
 
 /** How long a command waits for a leader, or for a majority to become reachable, before it runs without a leader. */
-export const LEADER_PATIENCE_MS = 1000;
+export const LEADER_WAIT_MS = 1000;
 
 export interface RoutesParts {
   readonly ring: Pick<RingView, 'actor' | 'member' | 'nameOf' | 'dcOf' | 'topology'>;
-  readonly peers: Pick<Peers, 'areAllUp' | 'isConnected' | 'isDown' | 'unlike'>;
+  readonly peers: Pick<Peers, 'areAllUp' | 'isConnected' | 'isDown' | 'incompatible'>;
   partitions(): Partitions;
   /**
    * Returns the node's replication protocol instance. Returns `undefined` while replication is stopped, after a full
    * disk has caused a commit log batch to be rolled back.
    */
-  leadership(): Pick<Leadership, 'canRun' | 'hasCopy' | 'leaderOf'> | undefined;
+  leadership(): Pick<Leadership, 'canRun' | 'hasCompleteReplica' | 'leaderOf'> | undefined;
 }
 
 export class Routes {
   readonly #parts: RoutesParts;
   /** The last leader that another node reported for each partition. */
-  readonly #heard = new Map<number, number>();
+  readonly #reportedLeaders = new Map<number, number>();
   /** Unreachable peers, with the time since which they have been unreachable. */
-  readonly #away = new Map<number, number>();
-  readonly #demands = new Map<Level, PartitionMap<Demand | Impossible>>();
+  readonly #unreachableSinceMs = new Map<number, number>();
+  readonly #demands = new Map<Level, PartitionMap<QuorumRequirements | UnsatisfiableLevel>>();
   #demandsOf: Partitions | undefined;
-  #heardOf: Partitions | undefined;
+  #reportedFor: Partitions | undefined;
   #nowMs = 0;
 
   constructor(parts: RoutesParts) {
@@ -38,52 +42,55 @@ export class Routes {
   }
 
   /** Updates which peers are reachable. Called on each tick, and when a connection closes. */
-  look(nowMs: number): void {
+  updateReachability(nowMs: number): void {
     const { peers, ring } = this.#parts;
     this.#nowMs = nowMs;
     this.#forgetDropped();
-    if (this.#away.size === 0 && peers.areAllUp(nowMs)) return;
+    if (this.#unreachableSinceMs.size === 0 && peers.areAllUp(nowMs)) return;
     for (const { actor } of ring.topology.members) {
-      if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor))) this.#away.delete(actor);
-      else if (!this.#away.has(actor)) this.#away.set(actor, nowMs);
+      if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor)))
+        this.#unreachableSinceMs.delete(actor);
+      else if (!this.#unreachableSinceMs.has(actor)) this.#unreachableSinceMs.set(actor, nowMs);
     }
   }
 
   isReachable(node: number): boolean {
-    return this.#away.size === 0 || !this.#away.has(node);
+    return this.#unreachableSinceMs.size === 0 || !this.#unreachableSinceMs.has(node);
   }
 
   /** Whether the partition's known leader cannot be reached. */
   hasLostLeader(partition: number): boolean {
-    const leader = this.#away.size === 0 ? undefined : this.leaderOf(partition);
-    return leader !== undefined && this.#away.has(leader);
+    const leader = this.#unreachableSinceMs.size === 0 ? undefined : this.leaderOf(partition);
+    return leader !== undefined && this.#unreachableSinceMs.has(leader);
   }
 
   /** Whether a majority of the replicas is reachable, or was within the last `withinMs`. */
   hasMajority(partition: number, withinMs = 0): boolean {
-    if (this.#away.size === 0) return true;
+    if (this.#unreachableSinceMs.size === 0) return true;
     const demand = this.demandOf(partition, 'quorum');
-    if ('impossible' in demand || demand.weak === undefined) return false;
+    if ('impossible' in demand || demand.leaderless === undefined) return false;
     let near = 0;
-    for (const node of demand.weak.nodes) if (this.#nowMs - (this.#away.get(node) ?? Infinity) < withinMs) near += 1;
-    return near >= demand.weak.count;
+    for (const node of demand.leaderless.nodes)
+      if (this.#nowMs - (this.#unreachableSinceMs.get(node) ?? Infinity) < withinMs) near += 1;
+    return near >= demand.leaderless.count;
   }
 
   replicasOf(partition: number): readonly number[] {
     return this.#parts.partitions().countedOf(partition);
   }
 
-  demandOf(partition: number, level: Level): Demand | Impossible {
+  demandOf(partition: number, level: Level): QuorumRequirements | UnsatisfiableLevel {
     const { ring } = this.#parts;
     const partitions = this.#parts.partitions();
     if (this.#demandsOf !== partitions) this.#demands.clear();
     this.#demandsOf = partitions;
     let demands = this.#demands.get(level);
-    if (demands === undefined) this.#demands.set(level, (demands = new PartitionMap<Demand | Impossible>()));
+    if (demands === undefined)
+      this.#demands.set(level, (demands = new PartitionMap<QuorumRequirements | UnsatisfiableLevel>()));
     let demand = demands.get(partition);
     if (demand === undefined) {
       const replicas = partitions.countedOf(partition).map((node) => ({ node, dc: ring.dcOf(node) }));
-      demands.set(partition, (demand = demandOf(level, replicas, ring.dcOf(ring.actor))));
+      demands.set(partition, (demand = quorumRequirementsOf(level, replicas, ring.dcOf(ring.actor))));
     }
     return demand;
   }
@@ -104,7 +111,7 @@ export class Routes {
     if (from === actor) return;
     const others = this.#othersOf(partition);
     const next = others.includes(leader) ? leader : others[(others.indexOf(from) + 1) % others.length];
-    if (next !== undefined) this.#heard.set(partition, next);
+    if (next !== undefined) this.#reportedLeaders.set(partition, next);
   }
 
   /**
@@ -114,8 +121,8 @@ export class Routes {
   leaderOf(partition: number): number | undefined {
     const leadership = this.#parts.leadership();
     const known = leadership?.leaderOf(partition);
-    if (known !== undefined || leadership?.hasCopy(partition) === true) return known;
-    const heard = this.#heard.get(partition);
+    if (known !== undefined || leadership?.hasCompleteReplica(partition) === true) return known;
+    const heard = this.#reportedLeaders.get(partition);
     return heard !== undefined && this.isReachable(heard) ? heard : undefined;
   }
 
@@ -128,7 +135,7 @@ export class Routes {
     if (leader !== undefined) return leader !== actor && this.isReachable(leader) ? leader : undefined;
     // No leader is known. If this node has a replica, the command waits, because this node will be told who the next
     // leader is. Otherwise the command is sent to a node that has a replica, which redirects it to the leader.
-    if (leadership?.hasCopy(partition) === true || !this.hasMajority(partition)) return undefined;
+    if (leadership?.hasCompleteReplica(partition) === true || !this.hasMajority(partition)) return undefined;
     return this.#othersOf(partition)[0];
   }
 
@@ -138,9 +145,9 @@ export class Routes {
    */
   refusal(partition: number): Rejected | undefined {
     const { peers, ring } = this.#parts;
-    if (peers.unlike.size === 0) return undefined;
+    if (peers.incompatible.size === 0) return undefined;
     const replicas = this.#parts.partitions().countedOf(partition);
-    const others = replicas.filter((actor) => peers.unlike.has(actor));
+    const others = replicas.filter((actor) => peers.incompatible.has(actor));
     if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;
     const names = others.map((actor) => ring.nameOf(actor));
     return rejected(
@@ -152,12 +159,13 @@ export class Routes {
   /** Forgets reported leaders whose replicas have moved away, and members that were removed. */
   #forgetDropped(): void {
     const partitions = this.#parts.partitions();
-    if (this.#heardOf === partitions) return;
-    if (this.#heardOf?.bits !== partitions.bits) this.#heard.clear();
-    this.#heardOf = partitions;
-    for (const node of this.#away.keys()) if (this.#parts.ring.member(node) === undefined) this.#away.delete(node);
-    for (const [partition, leader] of this.#heard) {
-      if (!partitions.countedOf(partition).includes(leader)) this.#heard.delete(partition);
+    if (this.#reportedFor === partitions) return;
+    if (this.#reportedFor?.bits !== partitions.bits) this.#reportedLeaders.clear();
+    this.#reportedFor = partitions;
+    for (const node of this.#unreachableSinceMs.keys())
+      if (this.#parts.ring.member(node) === undefined) this.#unreachableSinceMs.delete(node);
+    for (const [partition, leader] of this.#reportedLeaders) {
+      if (!partitions.countedOf(partition).includes(leader)) this.#reportedLeaders.delete(partition);
     }
   }
 

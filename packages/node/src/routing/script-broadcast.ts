@@ -1,17 +1,17 @@
 /** Repeats SCRIPT LOAD, SCRIPT FLUSH and SCRIPT KILL on all members that can be reached. */
-import { SCRIPTS } from '@torc/base/ports/transport';
+import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import type { CommandRunner } from '../request.ts';
-import type { Needs } from '../shared-parts.ts';
+import type { Dependencies } from '../shared-parts.ts';
 
 /** How long these commands wait for a peer. Published in `docs/reference/limits.md`. */
 const REPLY_MS = 1000;
 
 export class ScriptBroadcast {
-  readonly #parts: Needs<'clock' | 'peers' | 'ring'>;
+  readonly #parts: Dependencies<'clock' | 'peers' | 'ring'>;
   #runner: CommandRunner | undefined;
 
-  constructor(parts: Needs<'clock' | 'peers' | 'ring'>) {
+  constructor(parts: Dependencies<'clock' | 'peers' | 'ring'>) {
     this.#parts = parts;
     parts.peers.handlers.onRequest('manage-scripts', (_from, { action, source }) => ({
       kind: 'scripts-managed',
@@ -27,7 +27,7 @@ export class ScriptBroadcast {
   async send(action: ScriptAction, source: Uint8Array): Promise<boolean> {
     const { clock, peers, ring } = this.#parts;
     const deadlineMs = clock.monotonicMs() + REPLY_MS;
-    const reachable = ring.others.filter((peer) => peers.hasFeature(peer, SCRIPTS) && !peers.isDown(peer));
+    const reachable = ring.others.filter((peer) => peers.hasFeature(peer, FEATURE_SCRIPTS) && !peers.isDown(peer));
     const ask = { kind: 'manage-scripts', action, source } as const;
     const replies = await Promise.all(reachable.map((peer) => peers.ask(peer, ask, deadlineMs)));
     return replies.some((reply) => typeof reply !== 'string' && reply.kind === 'scripts-managed' && reply.hasKilled);

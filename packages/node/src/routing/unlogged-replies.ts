@@ -17,7 +17,7 @@ export class UnloggedReplies {
   #longestBytes = 0;
 
   add(request: RequestId, reply: Uint8Array): void {
-    this.replies.push({ id: unchangedId(request), reply });
+    this.replies.push({ id: readOnlyReplyId(request), reply });
     this.#sizeBytes += reply.length;
     this.#longestBytes = Math.max(this.#longestBytes, reply.length);
   }
@@ -32,6 +32,6 @@ export class UnloggedReplies {
 }
 
 /** The id under which the reply of a request that changed nothing is logged. */
-export function unchangedId({ node, boot, count }: RequestId): RequestId {
+export function readOnlyReplyId({ node, boot, count }: RequestId): RequestId {
   return { node: node + UNCHANGED, boot, count };
 }

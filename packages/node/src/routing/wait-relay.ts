@@ -4,30 +4,30 @@
  * behind.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { EngineKey } from '@torc/storage/key';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { RefusedWait, Wait, WaitRequest, Wake } from '@torc/wire/peer/wait-messages';
+import type { RefusedWait, RegisterWaitsMessage, WaitRequest, WakeWaitersMessage } from '@torc/wire/peer/wait-messages';
 import { Waiter } from '../blocking/waiters.ts';
-import { CHECK_MS, RENEW_MS, type WaitLink } from '../blocking/waits.ts';
-import { decoded } from '../peers/receive-message.ts';
+import { LEADER_CHECK_INTERVAL_MS, RENEW_INTERVAL_MS, type WaitTransport } from '../blocking/waits.ts';
+import { tryDecode } from '../peers/receive-message.ts';
 import type { CommandRunner } from '../request.ts';
-import type { Needs } from '../shared-parts.ts';
+import type { Dependencies } from '../shared-parts.ts';
 import type { Router } from './router.ts';
 
-const LAPSE_MS: number = 3 * RENEW_MS;
+const LAPSE_MS: number = 3 * RENEW_INTERVAL_MS;
 
 /** No further wait is added to a message once its commands reach this size. */
 const MESSAGE_BYTES: number = 512 * 1024;
 
-export interface WaitRelayParts extends Needs<'clock' | 'node' | 'peers'> {
+export interface WaitRelayParts extends Dependencies<'clock' | 'node' | 'peers'> {
   readonly router: Pick<Router, 'partitionAt' | 'routes'>;
-  readonly life: number;
+  readonly bootId: number;
 }
 
 /** A waiter of another node's client. */
-interface Guest {
+interface RemoteWaiter {
   readonly node: number;
   readonly wait: number;
   readonly waiter: Waiter;
@@ -43,9 +43,9 @@ interface Outgoing {
   bodyBytes: number;
 }
 
-export class WaitRelay implements WaitLink {
+export class WaitRelay implements WaitTransport {
   readonly #parts: WaitRelayParts;
-  readonly #guests = new Map<string, Guest>();
+  readonly #remoteWaiters = new Map<string, RemoteWaiter>();
   readonly #outgoing = new Map<number, Outgoing>();
   #runner: CommandRunner | undefined;
   #timer: Timer | undefined;
@@ -54,7 +54,7 @@ export class WaitRelay implements WaitLink {
     const { handlers } = parts.peers;
     const { waits } = parts.node;
     this.#parts = parts;
-    handlers.onMessage('wait', (from, message) => decoded(() => this.#onWait(from, message)) === true);
+    handlers.onMessage('wait', (from, message) => tryDecode(() => this.#onWait(from, message)) === true);
     handlers.onMessage('wake', (from, message) => this.#onWake(from, message));
     handlers.on('reached', (peer) => waits.lostBy(peer));
     waits.link = this;
@@ -67,7 +67,7 @@ export class WaitRelay implements WaitLink {
   close(): void {
     this.#runner = undefined;
     this.#timer?.cancel();
-    for (const name of this.#guests.keys()) this.#dismiss(name);
+    for (const name of this.#remoteWaiters.keys()) this.#removeWaiter(name);
   }
 
   stamp(): number {
@@ -100,22 +100,22 @@ export class WaitRelay implements WaitLink {
   }
 
   /** Throws a `CodecError` if a command is malformed. */
-  #onWait(from: number, { life, waits, ended }: Wait): true {
+  #onWait(from: number, { bootId, waits, ended }: RegisterWaitsMessage): true {
     const nowMs = this.#parts.clock.monotonicMs();
     for (const request of waits) {
-      const name = `${from}.${life}.${request.wait}`;
-      const guest = this.#guests.get(name) ?? this.#newGuest(from, request);
-      if (guest === undefined) continue;
-      guest.renewedMs = nowMs;
-      this.#guests.set(name, guest);
-      if (this.#keepsIfLeader(name, guest)) this.#parts.node.waiters.arm(guest.waiter);
+      const name = `${from}.${bootId}.${request.wait}`;
+      const remote = this.#remoteWaiters.get(name) ?? this.#newRemoteWaiter(from, request);
+      if (remote === undefined) continue;
+      remote.renewedMs = nowMs;
+      this.#remoteWaiters.set(name, remote);
+      if (this.#keepsIfLeader(name, remote)) this.#parts.node.waiters.arm(remote.waiter);
     }
-    for (const wait of ended) this.#dismiss(`${from}.${life}.${wait}`);
+    for (const wait of ended) this.#removeWaiter(`${from}.${bootId}.${wait}`);
     this.#checkLater();
     return true;
   }
 
-  #newGuest(node: number, { wait, since, body }: WaitRequest): Guest | undefined {
+  #newRemoteWaiter(node: number, { wait, since, body }: WaitRequest): RemoteWaiter | undefined {
     const interest = this.#runner?.interestOf(body);
     if (interest === undefined) return undefined;
     const waiter = new Waiter(interest, since, () => void this.#outgoingTo(node).woken.push(wait));
@@ -123,34 +123,34 @@ export class WaitRelay implements WaitLink {
   }
 
   /** Refuses a waiter, and returns false, unless this node leads its keys. */
-  #keepsIfLeader(name: string, { node, wait, waiter }: Guest): boolean {
+  #keepsIfLeader(name: string, { node, wait, waiter }: RemoteWaiter): boolean {
     const leader = this.leaderOf(waiter.interest.keys);
     if (leader === this.#parts.node.identity.actor) return true;
-    this.#dismiss(name);
+    this.#removeWaiter(name);
     this.#outgoingTo(node).refused.push({ wait, leader: typeof leader === 'number' ? leader : 0 });
     return false;
   }
 
-  #dismiss(name: string): void {
-    const guest = this.#guests.get(name);
-    this.#guests.delete(name);
-    if (guest !== undefined) this.#parts.node.waiters.remove(guest.waiter);
+  #removeWaiter(name: string): void {
+    const remote = this.#remoteWaiters.get(name);
+    this.#remoteWaiters.delete(name);
+    if (remote !== undefined) this.#parts.node.waiters.remove(remote.waiter);
   }
 
   #checkLater(): void {
-    if (this.#guests.size === 0) return;
-    this.#timer ??= this.#parts.clock.setTimer(CHECK_MS, () => {
+    if (this.#remoteWaiters.size === 0) return;
+    this.#timer ??= this.#parts.clock.setTimer(LEADER_CHECK_INTERVAL_MS, () => {
       const nowMs = this.#parts.clock.monotonicMs();
-      for (const [name, guest] of this.#guests) {
-        if (nowMs - guest.renewedMs > LAPSE_MS) this.#dismiss(name);
-        else this.#keepsIfLeader(name, guest);
+      for (const [name, remote] of this.#remoteWaiters) {
+        if (nowMs - remote.renewedMs > LAPSE_MS) this.#removeWaiter(name);
+        else this.#keepsIfLeader(name, remote);
       }
       this.#timer = undefined;
       this.#checkLater();
     });
   }
 
-  #onWake(from: number, { woken, refused }: Wake): void {
+  #onWake(from: number, { woken, refused }: WakeWaitersMessage): void {
     const { node, router } = this.#parts;
     for (const id of woken) node.waits.find(id)?.wake();
     for (const { wait: id, leader } of refused) {
@@ -171,21 +171,21 @@ export class WaitRelay implements WaitLink {
     this.#outgoing.set(peer, outgoing);
     // A wake-up does not wait for the end of the turn, which may sync the log.
     const sent = Promise.resolve().then(() => this.#send(peer));
-    void runAside(this.#parts.clock, sent);
+    void runInBackground(this.#parts.clock, sent);
     return outgoing;
   }
 
   #send(peer: number): void {
-    const { life, node, peers } = this.#parts;
+    const { bootId, node, peers } = this.#parts;
     const outgoing = this.#outgoing.get(peer);
     if (outgoing === undefined) return;
     this.#outgoing.delete(peer);
     // A client can block before this node knows that a member runs an older release, which may then become the leader.
-    if (!peers.hasFeature(peer, COLLECTIONS)) return;
+    if (!peers.hasFeature(peer, FEATURE_COLLECTIONS)) return;
     const { waits, ended, woken, refused } = outgoing;
     const stamp = node.stamps.last;
     if (woken.length + refused.length > 0) peers.send(peer, { kind: 'wake', stamp, woken, refused });
-    if (waits.length + ended.length > 0) peers.send(peer, { kind: 'wait', stamp, life, waits, ended });
+    if (waits.length + ended.length > 0) peers.send(peer, { kind: 'wait', stamp, bootId, waits, ended });
   }
 }
 

@@ -18,10 +18,10 @@ const PLACE_BITS = 21;
  * The number of cursor values per ring position. Several keys can have the same ring position. The low bits of the
  * cursor, a second hash of the key, define the scan order among such keys.
  */
-export const PLACES: number = 2 ** PLACE_BITS;
+export const CURSORS_PER_POSITION: number = 2 ** PLACE_BITS;
 
 /** The cursor that marks the end of a scan. It is greater than all others, and is sent to clients and peers as 0. */
-export const END: number = 2 ** 53;
+export const END_CURSOR: number = 2 ** 53;
 
 const LAST_POSITION = 0xffffffff;
 
@@ -41,7 +41,7 @@ export class Cursors {
 }
 
 export function firstCursor(position: number): number {
-  return position * PLACES;
+  return position * CURSORS_PER_POSITION;
 }
 
 /** The last ring position of the partition that contains `position`, in a ring of 2^`partitionBits` partitions. */

@@ -7,20 +7,20 @@
  * leader could roll back.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { winnerIsTombstone, winnerType } from '@torc/base/record/single';
-import { arcOf } from '@torc/cluster/ring/doubling';
+import { winnerIsTombstone, winnerType } from '@torc/base/record/encoded-record';
+import { rangeIdOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
 import { CallbackRequest } from '../request.ts';
 import type { Router } from '../routing/router.ts';
-import type { Needs } from '../shared-parts.ts';
+import type { Dependencies } from '../shared-parts.ts';
 import type { KeyHolds } from '../store/key-holds.ts';
 import { positionRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
-import { refused, type Answer, type Ask } from '../peers/peer-request.ts';
-import { END, firstCursor, lastPositionOf, PLACES, type Cursors } from './cursor.ts';
+import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
+import { END_CURSOR, firstCursor, lastPositionOf, CURSORS_PER_POSITION, type Cursors } from './cursor.ts';
 import { KeyPage } from './key-page.ts';
 
 export const PAGE_BYTES: number = 1024 * 1024;
@@ -35,9 +35,9 @@ const PAGE_RECORDS = 16_384;
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-const NOT_HERE = refused('not-replica', 'this node cannot serve the partition at the moment');
+const NOT_HERE = refusalReply('not-replica', 'this node cannot serve the partition at the moment');
 
-export type KeysAsk = Extract<Ask, { kind: 'list-keys' | 'list-typed-keys' }>;
+export type ListKeysRequest = Extract<RequestBody, { kind: 'list-keys' | 'list-typed-keys' }>;
 
 /** The members of `TorcNode` that are needed to list its keys. */
 interface ScannedNode {
@@ -48,32 +48,34 @@ interface ScannedNode {
   whileOpen<T>(work: Promise<T>): Promise<T>;
 }
 
-export interface ScanParts extends Needs<'clock' | 'ring'> {
+export interface ScanParts extends Dependencies<'clock' | 'ring'> {
   readonly node: ScannedNode;
-  readonly leaders: LeaderRing;
+  readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly cursors: Cursors;
 }
 
-export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
+export async function listKeys(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { leaders, node, ring, router } = parts;
   for (let flush; (flush = node.holds.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
   const partitions = partitionsOf(parts, ask);
   const isHere = (partition: number): boolean =>
-    ask.fromCopy ? leaders.hasCopy(partition) : router.routes.to(partition) === ring.actor;
+    ask.fromAnyReplica ? leaders.hasCompleteReplica(partition) : router.routes.to(partition) === ring.actor;
   if (partitions.length === 0 || !partitions.every(isHere)) return NOT_HERE;
   const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.leadership?.termOf(partition)));
   const before = terms();
   try {
     const answer = await node.whileOpen(walkPage(parts, ask, deadlineMs));
-    if (ask.fromCopy || answer.kind !== 'listed-keys') return answer;
-    const last = leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END) - 1) / PLACES)) ?? Infinity;
+    if (ask.fromAnyReplica || answer.kind !== 'listed-keys') return answer;
+    const last =
+      leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_POSITION)) ??
+      Infinity;
     const walked = partitions.filter((partition) => partition <= last);
     const confirmed = await Promise.all(walked.map((partition) => confirmLeader(parts, partition, deadlineMs)));
     return confirmed.every(Boolean) && terms() === before ? answer : NOT_HERE;
   } catch (error) {
-    if (error instanceof DamageError) return refused('damaged', error.message);
-    if (error instanceof DiskError) return refused('stopped', error.message);
+    if (error instanceof DamageError) return refusalReply('damaged', error.message);
+    if (error instanceof DiskError) return refusalReply('stopped', error.message);
     throw error;
   }
 }
@@ -88,7 +90,7 @@ export function confirmLeader(
   deadlineMs: number,
 ): Promise<boolean> {
   const read = {
-    arc: arcOf(partition, leaders.partitions.bits),
+    rangeId: rangeIdOf(partition, leaders.partitions.bits),
     body: new Uint8Array(0),
     writes: false,
     level: 'strict',
@@ -98,12 +100,12 @@ export function confirmLeader(
   );
 }
 
-export async function confirmLeaders(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<boolean> {
+export async function confirmLeaders(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<boolean> {
   const confirmed = partitionsOf(parts, ask).map((partition) => confirmLeader(parts, partition, deadlineMs));
   return (await Promise.all(confirmed)).every(Boolean);
 }
 
-function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: KeysAsk): number[] {
+function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: ListKeysRequest): number[] {
   const partitions: number[] = [];
   const bits = leaders.partitions.bitsOfDatabase(bucket);
   for (const { from, to } of ranges) {
@@ -119,23 +121,23 @@ function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: KeysAsk): numb
 function deleteIfExpired({ leaders, node, router }: ScanParts, walk: RecordWalk): void {
   if (winnerIsTombstone(walk.recordBytes, walk.recordStart)) return;
   const { bucket, bytes, start, end, position } = walk.key;
-  const key = new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start);
+  const key = new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start);
   const partition = leaders.partitions.at(bucket, position);
   if (partition !== undefined) node.engine.withLoaded(() => router.expire(partition, key, node.wallMs()));
 }
 
-async function walkPage(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
+async function walkPage(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { clock, cursors, node } = parts;
   const { bucket, limit, place, ranges } = ask;
   const first = firstCursor(ranges[0]?.from ?? 0) + place;
   const page = new KeyPage(Math.max(limit, TAG_KEYS), PAGE_BYTES);
-  const listed = (next: number): Answer => {
+  const listed = (next: number): ReplyBody => {
     const keys = page.finish();
-    return { kind: 'listed-keys', keys, next: Math.min(next, page.next) % END };
+    return { kind: 'listed-keys', keys, next: Math.min(next, page.next) % END_CURSOR };
   };
   const last = ranges.at(-1)?.to ?? 0;
   let [records, position, emptyBelow] = [0, -1, 0];
-  const isFull = (): boolean => page.length >= limit || page.next < END || records >= PAGE_RECORDS;
+  const isFull = (): boolean => page.length >= limit || page.next < END_CURSOR || records >= PAGE_RECORDS;
   const snapshot = node.engine.snapshots.take();
   try {
     for (const { from, to } of ranges) {
@@ -155,17 +157,20 @@ async function walkPage(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Pro
         const hasType = ask.kind === 'list-keys' || ask.type === winnerType(walk.recordBytes, walk.recordStart);
         if (cursor >= first && cursor < page.next && hasType) {
           if (node.isLive(walk)) page.add(cursor, walk.place().key);
-          else if (!ask.fromCopy) deleteIfExpired(parts, walk);
+          else if (!ask.fromAnyReplica) deleteIfExpired(parts, walk);
         }
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries)
-          return refused('too-busy', 'the scan page would be too large: too many keys hash to the same scan cursor');
+          return refusalReply(
+            'too-busy',
+            'the scan page would be too large: too many keys hash to the same scan cursor',
+          );
         await node.engine.pause();
-        if (clock.monotonicMs() >= deadlineMs) return refused('expired', 'the deadline has passed');
+        if (clock.monotonicMs() >= deadlineMs) return refusalReply('expired', 'the deadline has passed');
       }
     }
-    return listed(END);
+    return listed(END_CURSOR);
   } finally {
     snapshot.close();
   }

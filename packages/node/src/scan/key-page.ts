@@ -3,19 +3,19 @@
  * cursor order, so the page is trimmed as it grows, and holds at most about twice its limit. Keys that share a cursor
  * stay on the same page.
  */
-import { END } from './cursor.ts';
+import { END_CURSOR } from './cursor.ts';
 
 export class KeyPage {
   /** The cursor at which the next page starts. All keys with a lower cursor value are in this page. */
-  next: number = END;
+  next: number = END_CURSOR;
   bytes = 0;
   #entries: { readonly cursor: number; readonly key: Uint8Array }[] = [];
-  readonly #mostKeys: number;
-  readonly #mostBytes: number;
+  readonly #maxKeys: number;
+  readonly #maxBytes: number;
 
-  constructor(mostKeys: number, mostBytes: number) {
-    this.#mostKeys = mostKeys;
-    this.#mostBytes = mostBytes;
+  constructor(maxKeys: number, maxBytes: number) {
+    this.#maxKeys = maxKeys;
+    this.#maxBytes = maxBytes;
   }
 
   get length(): number {
@@ -26,7 +26,7 @@ export class KeyPage {
   add(cursor: number, key: Uint8Array): void {
     this.#entries.push({ cursor, key });
     this.bytes += key.length;
-    if (this.length > 2 * this.#mostKeys || this.bytes > 2 * this.#mostBytes) this.#trim();
+    if (this.length > 2 * this.#maxKeys || this.bytes > 2 * this.#maxBytes) this.#trim();
   }
 
   /** Returns the page's keys in insertion order. */
@@ -44,7 +44,7 @@ export class KeyPage {
     let bytes = 0;
     const beyond = sorted.find(({ cursor, key }, at) => {
       bytes += key.length;
-      return (at >= this.#mostKeys || bytes > this.#mostBytes) && cursor !== sorted[0]?.cursor;
+      return (at >= this.#maxKeys || bytes > this.#maxBytes) && cursor !== sorted[0]?.cursor;
     });
     if (beyond === undefined) return;
     this.next = beyond.cursor;

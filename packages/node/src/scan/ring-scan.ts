@@ -7,19 +7,19 @@
  *
  * The cursor is the entire state of a scan, so any node can serve any page.
  */
-import type { Level } from '@torc/base/level';
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import type { Level } from '@torc/base/consistency-level';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { PositionRange } from '@torc/wire/peer/messages';
-import { noBucket, rejected, type Rejected } from '../outcome.ts';
-import type { Answer, NoReply } from '../peers/peer-request.ts';
+import { unknownBucketRejection, rejected, type Rejected } from '../outcome.ts';
+import type { ReplyBody, NoReplyReason } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import { canElect, reachableReplicas } from '../peers/reachable.ts';
 import { sleep } from '../time/sleep.ts';
-import { END, firstCursor, lastPositionOf, PLACES } from './cursor.ts';
-import { confirmLeaders, listKeys, PAGE_BYTES, type KeysAsk, type ScanParts } from './key-lister.ts';
+import { END_CURSOR, firstCursor, lastPositionOf, CURSORS_PER_POSITION } from './cursor.ts';
+import { confirmLeaders, listKeys, PAGE_BYTES, type ListKeysRequest, type ScanParts } from './key-lister.ts';
 
 /**
  * The number of partitions queried in each successive round of a scan call. The first round is small because one
@@ -34,7 +34,7 @@ const WATCH_MS = 250;
 const RETRY_MS = 10;
 
 /** Placeholder node id for when no known node can serve the request. */
-const NOBODY = 0;
+const NO_NODE = 0;
 
 export interface ScanOperation {
   readonly bucket: number;
@@ -60,7 +60,7 @@ export interface ScannedKeys {
 
 interface Source {
   readonly actor: number;
-  readonly fromCopy: boolean;
+  readonly fromAnyReplica: boolean;
 }
 
 interface Page {
@@ -91,8 +91,8 @@ export class RingScan {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejected('bad-cursor', 'invalid scan cursor');
     const { leaders, router } = this.#parts;
-    const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / PLACES));
-    if (partition === undefined) return noBucket(operation.bucket);
+    const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / CURSORS_PER_POSITION));
+    if (partition === undefined) return unknownBucketRejection(operation.bucket);
     const impossible = router.routes.impossible(partition, operation.level);
     if (impossible !== undefined) return impossible;
     const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
@@ -108,14 +108,14 @@ export class RingScan {
       cursor = page.next;
       const bytes = keys.reduce((sum, key) => sum + key.length, 0);
       if (
-        cursor === END ||
+        cursor === END_CURSOR ||
         (page.isCut === true && keys.length >= count / 2) ||
         keys.length >= count ||
         bytes >= PAGE_BYTES / 2
       )
         break;
     }
-    return { outcome: 'scanned', cursor: cursor % END, keys };
+    return { outcome: 'scanned', cursor: cursor % END_CURSOR, keys };
   }
 
   /** Queries the next partitions for keys, and retries until the scan has advanced past its cursor or has failed. */
@@ -138,12 +138,12 @@ export class RingScan {
     const { bucket, count, cursor, isWanted } = operation;
     const { cursors, leaders } = this.#parts;
     const shares = new Map<string, Source & { readonly ranges: PositionRange[] }>();
-    let from = Math.floor(cursor / PLACES);
-    for (let left = partitions; left > 0 && firstCursor(from) < END; left -= 1) {
+    let from = Math.floor(cursor / CURSORS_PER_POSITION);
+    for (let left = partitions; left > 0 && firstCursor(from) < END_CURSOR; left -= 1) {
       const to = lastPositionOf(from, leaders.partitions.bitsOfDatabase(bucket));
       if (isWanted?.(from) !== false) {
         const source = this.#sourceOf(operation, from, attempt);
-        const name = `${source.actor} ${source.fromCopy}`;
+        const name = `${source.actor} ${source.fromAnyReplica}`;
         const share = shares.get(name) ?? { ...source, ranges: [] };
         shares.set(name, share);
         const adjoining = share.ranges.at(-1)?.to === from - 1 ? share.ranges.pop() : undefined;
@@ -153,14 +153,14 @@ export class RingScan {
     }
     const limit = Math.max(MIN_KEYS, Math.ceil(count / shares.size));
     const pages = await Promise.all(
-      [...shares.values()].map(({ actor, fromCopy, ranges }) => {
+      [...shares.values()].map(({ actor, fromAnyReplica, ranges }) => {
         const place = Math.max(0, cursor - firstCursor(ranges[0]?.from ?? 0));
-        return this.#listOfType(actor, { kind: 'list-keys', bucket, fromCopy, place, limit, ranges }, operation);
+        return this.#listOfType(actor, { kind: 'list-keys', bucket, fromAnyReplica, place, limit, ranges }, operation);
       }),
     );
     const next = Math.min(firstCursor(from), ...pages.map((page) => page.next));
     const keys = pages
-      .flatMap((page) => page.keys.map((key) => new EngineKey().aim(bucket, key, 0, key.length)))
+      .flatMap((page) => page.keys.map((key) => new EngineKey().pointAt(bucket, key, 0, key.length)))
       .filter((key) => cursors.of(key) < next)
       .sort((a, b) => a.position - b.position);
     return { keys: keys.map(({ bytes }) => bytes), next, isCut: next < firstCursor(from), failure: pages[0]?.failure };
@@ -175,44 +175,44 @@ export class RingScan {
     const partition = leaders.partitions.at(bucket, position) ?? 0;
     const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
     const demand = router.routes.demandOf(partition, level);
-    const weak = 'impossible' in demand ? undefined : demand.weak;
-    const mayFallBack = weak !== undefined && router.withoutMajority !== 'refuse';
-    const isOne = weak?.count === 1 && !weak.isFallback;
+    const leaderless = 'impossible' in demand ? undefined : demand.leaderless;
+    const mayFallBack = leaderless !== undefined && router.withoutMajority !== 'refuse';
+    const isOne = leaderless?.count === 1 && !leaderless.isFallback;
     // If this node holds undelivered writes (hints) for the partition, scan the leader instead of any replica. Hints
     // are delivered to the leader, so a scan of another replica could miss those writes.
     const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
-    const fromCopy = canElect(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
-    if (!fromCopy) return { actor: router.routes.to(partition) ?? NOBODY, fromCopy };
+    const fromAnyReplica = canElect(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
+    if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
     const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
-    const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;
-    return { actor: copies[attempt % copies.length] ?? NOBODY, fromCopy };
+    const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;
+    return { actor: candidates[attempt % candidates.length] ?? NO_NODE, fromAnyReplica };
   }
 
-  #listOfType(actor: number, ask: KeysAsk, operation: ScanOperation): Promise<Page> {
+  #listOfType(actor: number, ask: ListKeysRequest, operation: ScanOperation): Promise<Page> {
     const { type, deadlineMs } = operation;
     const { peers, ring } = this.#parts;
     if (type === undefined) return this.#list(actor, ask, deadlineMs);
-    if (actor === ring.actor || peers.hasFeature(actor, COLLECTIONS)) {
+    if (actor === ring.actor || peers.hasFeature(actor, FEATURE_COLLECTIONS)) {
       return this.#list(actor, { ...ask, kind: 'list-typed-keys', type }, deadlineMs);
     }
     // A release without collections has only strings. A node that is not connected yet may turn out to have them.
     return this.#list(actor, ask, deadlineMs).then((page) => {
-      if (peers.hasFeature(actor, COLLECTIONS)) return this.#listOfType(actor, ask, operation);
+      if (peers.hasFeature(actor, FEATURE_COLLECTIONS)) return this.#listOfType(actor, ask, operation);
       return type === STRING ? page : { ...page, keys: [] };
     });
   }
 
   /** If the node does not reply, the result is an empty page that ends where it began. */
-  async #list(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Page> {
+  async #list(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<Page> {
     const answer = await this.#ask(actor, ask, deadlineMs);
     const none = { keys: [], next: firstCursor(ask.ranges[0]?.from ?? 0) + ask.place };
     if (typeof answer !== 'string') {
-      if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END };
+      if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END_CURSOR };
       const isDamaged = answer.kind === 'refused' && answer.code === 'damaged';
       if (isDamaged) return { ...none, failure: rejected('damaged', answer.text) };
     }
     const soonMs = Math.min(deadlineMs, this.#parts.clock.monotonicMs() + WATCH_MS);
-    if (!ask.fromCopy) await confirmLeaders(this.#parts, ask, soonMs);
+    if (!ask.fromAnyReplica) await confirmLeaders(this.#parts, ask, soonMs);
     return none;
   }
 
@@ -220,11 +220,11 @@ export class RingScan {
    * Requests a page of keys from a node. The reply can be slow if very many keys share one Redis hash tag. This
    * therefore waits until the scan's deadline, and gives up earlier only if a member goes down in the meantime.
    */
-  async #ask(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Answer | NoReply> {
+  async #ask(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
     const { clock, peers, ring } = this.#parts;
     const downCount = (): number =>
       ring.topology.members.filter((member) => member.actor !== ring.actor && peers.isDown(member.actor)).length;
-    if (actor === NOBODY || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
+    if (actor === NO_NODE || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
     const before = downCount();
     const asked = this.#send(actor, ask, deadlineMs);
     while (downCount() <= before) {
@@ -234,11 +234,11 @@ export class RingScan {
     return 'lost';
   }
 
-  async #send(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Answer | NoReply> {
+  async #send(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
     const { leaders, peers, ring } = this.#parts;
     // Deliver this node's hinted writes first, so that the scan sees them. `confirmLeaders` achieves that by sending
     // each leader an empty read, because a node always delivers its earlier hints before it sends a command.
-    if (!ask.fromCopy && leaders.hintCount > 0) await confirmLeaders(this.#parts, ask, deadlineMs);
+    if (!ask.fromAnyReplica && leaders.hintCount > 0) await confirmLeaders(this.#parts, ask, deadlineMs);
     return actor === ring.actor ? listKeys(this.#parts, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
   }
 }

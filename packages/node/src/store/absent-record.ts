@@ -3,18 +3,18 @@
  * over a real write, and is always old enough to be purged.
  */
 import { encodeRecord } from '@torc/base/record/codec';
-import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
+import { winnerIsTombstone, winnerStamp } from '@torc/base/record/encoded-record';
 
 /**
  * The write id (node id and timestamp) of the tombstone. No real node has this id, and no real write this timestamp.
  */
-export const NOBODY = { actor: 0, stamp: 1 } as const;
+export const ABSENT_DOT = { actor: 0, stamp: 1 } as const;
 
-export const ABSENT: Uint8Array = encodeRecord({
-  vector: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
-  siblings: [{ dot: NOBODY, tombstone: true, value: new Uint8Array(0) }],
+export const ABSENT_RECORD: Uint8Array = encodeRecord({
+  vector: [{ actor: ABSENT_DOT.actor, since: ABSENT_DOT.stamp, upto: ABSENT_DOT.stamp }],
+  siblings: [{ dot: ABSENT_DOT, tombstone: true, value: new Uint8Array(0) }],
 }).slice();
 
 export function isAbsent(bytes: Uint8Array, start: number): boolean {
-  return winnerStamp(bytes, start) === NOBODY.stamp && winnerIsTombstone(bytes, start);
+  return winnerStamp(bytes, start) === ABSENT_DOT.stamp && winnerIsTombstone(bytes, start);
 }

@@ -5,12 +5,12 @@
  * Commands for these databases wait behind a barrier (`key-hold.ts`) meanwhile, so they see all keys or none. The
  * batches are separate log entries, so a flush that is interrupted leaves some keys.
  */
-import { siblingCount, winnerIsTombstone } from '@torc/base/record/single';
+import { siblingCount, winnerIsTombstone } from '@torc/base/record/encoded-record';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import { sleep } from '../time/sleep.ts';
-import type { Hold } from './hold.ts';
+import type { KeyHold } from './key-hold.ts';
 import { bucketRange } from './ranges.ts';
 import { RecordWalk } from './record-walk.ts';
 import { NextVersion, ReadView } from './views.ts';
@@ -42,7 +42,7 @@ export class DatabaseFlush {
   readonly #parts: Parts;
   readonly #host: FlushHost;
   readonly #databases: readonly number[];
-  readonly #barrier: Hold;
+  readonly #barrier: KeyHold;
   /** The log batch of each recent batch of deletes, oldest first. */
   readonly #uncommitted: number[] = [];
 
@@ -84,7 +84,7 @@ export class DatabaseFlush {
         const { recordBytes, recordStart } = walk;
         if (winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1) continue;
         const { bytes, start, end } = walk.key;
-        const key = new EngineKey().aim(db, bytes.slice(start, end), 0, end - start);
+        const key = new EngineKey().pointAt(db, bytes.slice(start, end), 0, end - start);
         // A full batch is deleted only when another key follows, so that the last batch is not empty.
         if (batch.length >= BATCH.keys || keyBytes >= BATCH.keyBytes) {
           if (!(await this.#delete(db, batch, false))) return false;

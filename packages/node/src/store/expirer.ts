@@ -4,28 +4,28 @@
  */
 import { Refusal } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
+import { isLive } from '@torc/base/record/visibility';
 import type { Sibling } from '@torc/base/record/record';
 import {
   siblingCount,
   winnerIsLive,
   winnerIsTombstone,
-  winnerValueAt,
-  writeExpiredRecord,
-} from '@torc/base/record/single';
-import { REMOVES_VALUE } from '@torc/storage/commit-log/entry';
+  winnerValueOffset,
+  writeExpiredAsTombstone,
+} from '@torc/base/record/encoded-record';
+import { KEY_COUNT_DECREMENT } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
 import { eventMessages, type KeyEvent } from '../pubsub/keyspace-events.ts';
 import { type ExpiryCause, expiryCauseOf } from './expiry-watch.ts';
-import type { Hold } from './hold.ts';
+import type { KeyHold } from './key-hold.ts';
 import type { KeyHolds } from './key-holds.ts';
 import type { RecordStore } from './record-store.ts';
 
 const NO_VALUE = new Uint8Array(0);
-const NO_HOLDS: readonly Hold[] = [];
+const NO_HOLDS: readonly KeyHold[] = [];
 
 export class Expirer {
   /** Number of expired keys that this node has deleted since it started. */
@@ -46,7 +46,7 @@ export class Expirer {
 
   /**
    * Deletes the key's values that have expired at `cutoffMs`, if any. Returns false when the engine refuses the write,
-   * or a hold still sees one of the values. A later hold cannot, so a retry succeeds. Throws `NEEDS_LOAD` as
+   * or a hold still sees one of the values. A later hold cannot, so a retry succeeds. Throws `NEEDS_DISK_ERROR` as
    * `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
@@ -60,7 +60,7 @@ export class Expirer {
   }
 
   /** Returns the holds on the key for which a value is live that has expired at `cutoffMs`. */
-  #holdsThatSee(key: EngineKey, cutoffMs: number): readonly Hold[] {
+  #holdsThatSee(key: EngineKey, cutoffMs: number): readonly KeyHold[] {
     const view = this.#view;
     const holds = this.#holds.any ? this.#holds.on(key) : NO_HOLDS;
     if (holds.length === 0 || !this.#engine.read(key, view)) return NO_HOLDS;
@@ -89,9 +89,9 @@ export class Expirer {
     const view = this.#view;
     const cause = expiryCauseOf(view.bytes, view.start);
     this.#recordStore.garbage.replaces(key.bucket, view);
-    const ref = engine.stage(key, view, winnerValueAt(view.bytes, view.start) - view.start, false);
-    writeExpiredRecord(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
-    engine.publish(ref, key, view, REMOVES_VALUE);
+    const ref = engine.stage(key, view, winnerValueOffset(view.bytes, view.start) - view.start, false);
+    writeExpiredAsTombstone(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
+    engine.publish(ref, key, view, KEY_COUNT_DECREMENT);
     this.#report(key, cause);
   }
 

@@ -5,14 +5,14 @@
  * passed in between. Otherwise an EXPIRE at the last moment would report the expiry of a key that lives on.
  */
 import { decodeRecord } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
+import { isLive } from '@torc/base/record/visibility';
 import {
   siblingCount,
   winnerExpiresAtMs,
   winnerIsTombstone,
   winnerType,
-  winnerValueAt,
-} from '@torc/base/record/single';
+  winnerValueOffset,
+} from '@torc/base/record/encoded-record';
 import { HASH } from '@torc/base/record/value-type';
 import { hashKeyExpiry } from '@torc/collections/types/hash-lifetime';
 import type { EngineKey } from '@torc/storage/key';
@@ -57,7 +57,9 @@ export class ExpiryWatch {
 /** The expiry that a client has set for the key of a record, or 0. The winning version must not be a tombstone. */
 export function keyExpiryIn(record: Uint8Array, start: number): number {
   const recordMs = winnerExpiresAtMs(record, start);
-  return winnerType(record, start) === HASH ? hashKeyExpiry(record, winnerValueAt(record, start), recordMs) : recordMs;
+  return winnerType(record, start) === HASH
+    ? hashKeyExpiry(record, winnerValueOffset(record, start), recordMs)
+    : recordMs;
 }
 
 export function expiryCauseOf(record: Uint8Array, start: number): ExpiryCause {

@@ -2,7 +2,7 @@
  * Says how a write set (`write-set.ts`) changes the set of keys, for commands that count or list them. It is built on
  * demand, and examines each write only once. The clock must stand still while it is in use.
  */
-import { winnerIsLive, winnerIsTombstone } from '@torc/base/record/single';
+import { winnerIsLive, winnerIsTombstone } from '@torc/base/record/encoded-record';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
@@ -44,7 +44,7 @@ export class KeyChanges {
     return this.#totals.get(db) ?? 0;
   }
 
-  /** Examines one more write. Returns false if there was none. Throws `NEEDS_LOAD` as `Engine.read` does. */
+  /** Examines one more write. Returns false if there was none. Throws `NEEDS_DISK_ERROR` as `Engine.read` does. */
   examineNext(engine: Engine, wallMs: number): boolean {
     const writeIndex = this.#effects.length;
     const write = this.writes.all[writeIndex];
@@ -75,5 +75,5 @@ export class KeyChanges {
 }
 
 function copyOf({ bucket, bytes, start, end }: EngineKey): EngineKey {
-  return new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start);
+  return new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start);
 }

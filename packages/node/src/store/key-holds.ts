@@ -1,10 +1,10 @@
 /** The open holds of a node (`key-hold.ts`), and the commands that wait to open one. */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Identity } from '@torc/collections/pages/page-store';
+import type { CollectionIdentity } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { TurnQueue } from '../time/turn-queue.ts';
-import { Hold, type HoldEnd, type HoldPlace } from './hold.ts';
+import { KeyHold, type HoldEndReason, type HoldOptions } from './key-hold.ts';
 import type { RecordStore } from './record-store.ts';
 
 /**
@@ -20,7 +20,7 @@ interface KeyHoldsParts {
 }
 
 export class KeyHolds {
-  all: readonly Hold[] = [];
+  all: readonly KeyHold[] = [];
   /** Whether any hold is open. Every command checks this. */
   any = false;
   /** Commands wait for an exclusive hold until it is this old, and are then rejected. */
@@ -28,7 +28,7 @@ export class KeyHolds {
   /** The id stamps of the collections that long commands are building. They have pages, but no head yet. */
   readonly building: Set<number> = new Set();
   /** Called for a collection that has pages, and that its command has stopped building. */
-  onAbandoned: (db: number, identity: Identity) => void = () => {};
+  onAbandoned: (db: number, identity: CollectionIdentity) => void = () => {};
   readonly #parts: KeyHoldsParts;
   readonly #exclusiveQueue: TurnQueue;
   readonly #sharedQueue: TurnQueue;
@@ -59,7 +59,7 @@ export class KeyHolds {
     return mayOpen ? undefined : queue.wait(hasWaited);
   }
 
-  open(place: HoldPlace): Hold {
+  open(place: HoldOptions): KeyHold {
     const { building, onAbandoned } = this;
     const queue = place.scope === undefined ? this.#sharedQueue : this.#exclusiveQueue;
     const onBusy = (): void => {
@@ -75,28 +75,28 @@ export class KeyHolds {
       this.#setAll(this.all.filter((other) => other !== hold));
       queue.schedule();
     };
-    const hold: Hold = new Hold({ ...this.#parts, building, onAbandoned, onClosed }, place);
+    const hold: KeyHold = new KeyHold({ ...this.#parts, building, onAbandoned, onClosed }, place);
     this.#setAll([...this.all, hold]);
     if (this.#isStopped) hold.close('stopped');
     return hold;
   }
 
   /** Makes all commands for these databases wait until the hold is closed. */
-  openBarrier(partition: number | undefined, databases: readonly number[]): Hold {
+  openBarrier(partition: number | undefined, databases: readonly number[]): KeyHold {
     return this.open({ partition, scope: { covers: (db) => databases.includes(db) }, isBarrier: true });
   }
 
-  barrierOf(db: number): Hold | undefined {
+  barrierOf(db: number): KeyHold | undefined {
     return this.all.find((hold) => hold.isBarrier && hold.coversPosition(db, 0));
   }
 
   /** Returns a barrier in the partition, or any barrier on a standalone node. */
-  barrierIn(partition: number): Hold | undefined {
+  barrierIn(partition: number): KeyHold | undefined {
     return this.all.find((hold) => hold.isBarrier && (hold.partition === undefined || hold.partition === partition));
   }
 
   /** Returns the holds that a write to this key would end. */
-  on(key: EngineKey): Hold[] {
+  on(key: EngineKey): KeyHold[] {
     return this.all.filter((hold) => hold.covers(key));
   }
 
@@ -110,12 +110,12 @@ export class KeyHolds {
     }
   }
 
-  exclusiveAt(bucket: number, position: number): Hold | undefined {
+  exclusiveAt(bucket: number, position: number): KeyHold | undefined {
     return this.all.find((hold) => hold.coversPosition(bucket, position));
   }
 
   /** Ends all holds, or those in one partition. */
-  closeAll(end: HoldEnd, partition?: number): void {
+  closeAll(end: HoldEndReason, partition?: number): void {
     for (const hold of this.all) if (partition === undefined || hold.partition === partition) hold.close(end);
   }
 
@@ -137,7 +137,7 @@ export class KeyHolds {
     return Math.max(0, MAX_HOLDS - open.length);
   }
 
-  #setAll(all: readonly Hold[]): void {
+  #setAll(all: readonly KeyHold[]): void {
     this.all = all;
     this.any = all.length > 0;
     this.#parts.recordStore.onWriteWhileHeld = this.any ? this.#onWrite : undefined;

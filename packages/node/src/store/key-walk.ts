@@ -5,12 +5,12 @@
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
-import { winnerType } from '@torc/base/record/single';
+import { winnerType } from '@torc/base/record/encoded-record';
 import type { ValueType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { positionRange } from './ranges.ts';
-import { RecordWalk, type ScanPlace } from './record-walk.ts';
+import { RecordWalk, type ScanResumePoint } from './record-walk.ts';
 
 /** A page also ends after this many deleted or expired keys, which cost little to skip. */
 export const MAX_DEAD_RECORDS = 16_384;
@@ -22,7 +22,7 @@ const PAUSE_EVERY = 512;
  * Maximum number of records that a scan reads beyond its page limit, so that keys with the same ring position stay on
  * one page.
  */
-export const EXTRA_RECORDS = 64;
+export const MAX_EXTRA_RECORDS = 64;
 
 export interface KeyWalkOptions {
   /** The range of positions to read, inclusive. */
@@ -32,47 +32,47 @@ export interface KeyWalkOptions {
    * If set, the scan resumes after this key, whose ring position is `from`. Otherwise it starts with the first key at
    * that position.
    */
-  readonly behind?: Uint8Array | undefined;
+  readonly afterKey?: Uint8Array | undefined;
   /**
-   * The number of live keys to examine for one page, or Infinity to read the whole range. Up to `EXTRA_RECORDS` more
-   * records are read, so that keys with the same ring position stay on one page.
+   * The number of live keys to examine for one page, or Infinity to read the whole range. Up to `MAX_EXTRA_RECORDS`
+   * more records are read, so that keys with the same ring position stay on one page.
    */
-  readonly most: number;
+  readonly maxKeys: number;
 }
 
 /**
  * Where the next page of a key scan starts: at a hash ring position (`nextPosition`), or right after a specific key
  * (`place`). `undefined` if the scan is complete.
  */
-export type KeyWalkEnd = { readonly nextPosition: number } | { readonly place: ScanPlace } | undefined;
+export type NextPageStart = { readonly nextPosition: number } | { readonly place: ScanResumePoint } | undefined;
 
 /** Called for each live key, whose bytes are valid only during the call. Return `true` to end the page. */
-export type KeyVisit = (key: EngineKey, type: ValueType) => boolean;
+export type KeyVisitor = (key: EngineKey, type: ValueType) => boolean;
 
 export async function walkKeys(
   engine: Engine,
   bucket: number,
   options: KeyWalkOptions,
   isLive: (walk: RecordWalk) => boolean,
-  visit: KeyVisit,
-): Promise<KeyWalkEnd> {
-  const { from, to, behind, most } = options;
+  visit: KeyVisitor,
+): Promise<NextPageStart> {
+  const { from, to, afterKey, maxKeys } = options;
   const snapshot = engine.snapshots.take();
   try {
     const walk = new RecordWalk(engine, snapshot, positionRange(bucket, from, to));
-    const place = behind === undefined ? undefined : { position: from, key: behind };
-    const mostDead = Math.max(most, MAX_DEAD_RECORDS);
+    const place = afterKey === undefined ? undefined : { position: from, key: afterKey };
+    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS);
     let [live, dead] = [0, 0];
     let last = from;
     for (let more = await walk.begin(place); more; more = walk.nextNow() ?? (await walk.next())) {
       const { position } = walk.key;
-      if ((live >= most || dead >= mostDead) && position !== last) return { nextPosition: position };
+      if ((live >= maxKeys || dead >= maxDead) && position !== last) return { nextPosition: position };
       last = position;
       const hasValue = isLive(walk);
       if (hasValue) live += 1;
       else dead += 1;
       const wantsNoMore = hasValue && visit(walk.key, winnerType(walk.recordBytes, walk.recordStart));
-      if (wantsNoMore || Math.max(live - most, dead - mostDead) >= EXTRA_RECORDS) return { place: walk.place() };
+      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_EXTRA_RECORDS) return { place: walk.place() };
       if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();
     }
     return undefined;

@@ -11,33 +11,33 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import type { Shape } from '@torc/collections/shape';
+import type { CollectionShape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
-import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
+import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
 import type { KeyChanges } from './key-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, ReadView } from './views.ts';
 
 /**
- * The results of `Change.decide`, the callback of a conditional write: leave the key unchanged (`KEEP`), or write the
- * new value (`WRITE`).
+ * The results of `ConditionalWrite.decide`, the callback of a conditional write: leave the key unchanged
+ * (`KEEP_VALUE`), or write the new value (`WRITE_VALUE`).
  */
-export const KEEP = 0;
-export const WRITE = 1;
+export const KEEP_VALUE = 0;
+export const WRITE_VALUE = 1;
 
 /**
  * A conditional write. Its `decide` method inspects the key's current value, and either declines to write or puts the
  * new value in `next`. `decide` may be called more than once, so it must modify nothing except `next`. One instance is
  * reused for all requests of a session.
  */
-export interface Change {
-  decide(current: ReadView, next: NextVersion): typeof KEEP | typeof WRITE;
+export interface ConditionalWrite {
+  decide(current: ReadView, next: NextVersion): typeof KEEP_VALUE | typeof WRITE_VALUE;
 }
 
 type Reads = 'read' | 'stampOf' | 'record';
 type Writes = 'prepare' | 'requireSizes' | 'write' | 'writeSeen' | 'lastStamp';
 
-export interface Records
+export interface RecordAccess
   extends Pick<RecordStore, Reads | Writes>,
     Partial<Pick<RecordStore, 'fetch' | 'forget' | 'collection'>> {
   /** Whether these records may be out of date, so that a key that is absent here may have a value on other replicas. */
@@ -48,10 +48,10 @@ export interface Records
 }
 
 /** A view of the node's records that buffers writes. The writes can be rolled back until `apply` stores them. */
-export interface PendingRecords extends Records {
+export interface PendingRecords extends RecordAccess {
   readonly size: number;
   readonly keyChanges?: KeyChanges;
-  newCollection?(key: EngineKey, shape: Shape): Collection;
+  newCollection?(key: EngineKey, shape: CollectionShape): Collection;
   truncate(size: number): void;
   apply(): void;
 }
@@ -64,7 +64,7 @@ interface Ranges {
 
 export class Keyspace {
   /** The records that commands read and write. While `atomically` runs, this is an overlay that buffers the writes. */
-  #records: Records;
+  #records: RecordAccess;
   #writeSet: PendingRecords | undefined;
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
@@ -73,11 +73,11 @@ export class Keyspace {
    * The keys that `prefetch` has loaded and hashed. Commands access them in the same order, so a lookup only has to
    * compare with the next key in this list.
    */
-  readonly #foreseen: EngineKey[] = [];
-  #foreseenCount = 0;
-  #nextForeseen = 0;
+  readonly #prefetched: EngineKey[] = [];
+  #prefetchedCount = 0;
+  #nextPrefetched = 0;
 
-  constructor(records: Records) {
+  constructor(records: RecordAccess) {
     this.#records = records;
   }
 
@@ -86,14 +86,14 @@ export class Keyspace {
    * `last`. Each key is hashed only once, and the CPU cache misses overlap. The bytes must not change until `forget` is
    * called.
    */
-  foresee(db: number, { bytes, starts, ends }: Ranges, first: number, last: number, step: number): void {
+  prefetch(db: number, { bytes, starts, ends }: Ranges, first: number, last: number, step: number): void {
     let count = 0;
-    for (let at = first; at <= last && count < FETCH_KEYS; at += step, count += 1) {
-      (this.#foreseen[count] ??= new EngineKey()).aim(db, bytes, starts[at] as number, ends[at] as number);
+    for (let at = first; at <= last && count < MAX_PREFETCH_KEYS; at += step, count += 1) {
+      (this.#prefetched[count] ??= new EngineKey()).pointAt(db, bytes, starts[at] as number, ends[at] as number);
     }
-    this.#foreseenCount = count;
-    this.#nextForeseen = 0;
-    this.#records.fetch?.(this.#foreseen, count);
+    this.#prefetchedCount = count;
+    this.#nextPrefetched = 0;
+    this.#records.fetch?.(this.#prefetched, count);
   }
 
   /**
@@ -108,8 +108,8 @@ export class Keyspace {
    * Discards the list of prefetched keys. The list refers to the caller's input buffer, which the
    * caller may reuse after this call.
    */
-  forget(): void {
-    this.#foreseenCount = 0;
+  clearPrefetched(): void {
+    this.#prefetchedCount = 0;
     this.#records.forget?.();
   }
 
@@ -121,12 +121,12 @@ export class Keyspace {
   }
 
   #aim(db: number, bytes: Uint8Array, start: number, end: number): EngineKey {
-    for (; this.#nextForeseen < this.#foreseenCount; this.#nextForeseen += 1) {
-      const key = this.#foreseen[this.#nextForeseen] as EngineKey;
+    for (; this.#nextPrefetched < this.#prefetchedCount; this.#nextPrefetched += 1) {
+      const key = this.#prefetched[this.#nextPrefetched] as EngineKey;
       if (key.bytes !== bytes || key.start > start) break;
       if (key.start === start && key.end === end && key.bucket === db) return key;
     }
-    return this.#key.aim(db, bytes, start, end);
+    return this.#key.pointAt(db, bytes, start, end);
   }
 
   /**
@@ -155,7 +155,7 @@ export class Keyspace {
   }
 
   /** Returns an empty collection, whose first edit replaces the key's value. Call it inside `atomically`. */
-  newCollection(db: number, bytes: Uint8Array, start: number, end: number, shape: Shape): Collection {
+  newCollection(db: number, bytes: Uint8Array, start: number, end: number, shape: CollectionShape): Collection {
     assert(this.#writeSet?.newCollection !== undefined, 'a collection can only be created in a write set');
     return this.#writeSet.newCollection(this.#aim(db, bytes, start, end), shape);
   }
@@ -189,10 +189,10 @@ export class Keyspace {
    * Atomically reads the key into `seen`, lets `change` decide from that value whether to write, and performs the write
    * if so. Returns whether the key was written.
    */
-  update(db: number, bytes: Uint8Array, start: number, end: number, change: Change, seen: ReadView): boolean {
+  update(db: number, bytes: Uint8Array, start: number, end: number, change: ConditionalWrite, seen: ReadView): boolean {
     const key = this.#aim(db, bytes, start, end);
     this.#records.read(key, seen);
-    if (change.decide(seen, this.#next) === KEEP) return false;
+    if (change.decide(seen, this.#next) === KEEP_VALUE) return false;
     this.#records.write(key, this.#next);
     return true;
   }

@@ -7,8 +7,8 @@
  * time at which each was stored.
  */
 import { covers, type VersionVector } from '@torc/base/record/version-vector';
-import { orderStamp, type TorcRecord } from '@torc/base/record/record';
-import { orderStampFor } from '@torc/base/record/write';
+import { lastWriteWinsStamp, type TorcRecord } from '@torc/base/record/record';
+import { forwardedWriteStamp } from '@torc/base/record/write';
 
 /**
  * Returns the timestamp that ranks a forwarded write among concurrent versions of its key. A result of 0 means that the
@@ -17,7 +17,7 @@ import { orderStampFor } from '@torc/base/record/write';
  * `sentStamp` is the time at which the write was forwarded. `context` holds the versions that the client had seen. If
  * `context` is undefined, the write replaces all versions in the record `local`.
  */
-export function orderStampIn(
+export function forwardedWriteOrderStamp(
   local: TorcRecord | undefined,
   sentStamp: number,
   stamp: number,
@@ -30,5 +30,5 @@ export function orderStampIn(
   const vector = local?.vector ?? [];
   if (context?.every(({ actor, upto }) => covers(vector, { actor, stamp: upto })) === false) return 0;
   const winner = local?.siblings[0];
-  return orderStampFor(sentStamp, stamp, winner === undefined ? 0 : orderStamp(winner));
+  return forwardedWriteStamp(sentStamp, stamp, winner === undefined ? 0 : lastWriteWinsStamp(winner));
 }

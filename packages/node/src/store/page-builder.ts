@@ -6,13 +6,13 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Engine } from '@torc/storage/engine';
 import { sleep } from '../time/sleep.ts';
-import type { Hold } from './hold.ts';
+import type { KeyHold } from './key-hold.ts';
 
 /** Pages are stored in entries of about this size. */
 const ENTRY_BYTES: number = 512 * 1024;
 
 /** The part of a `TorcNode` that stores pages. */
-export interface BuildingNode {
+export interface PageBuilderHost {
   readonly engine: Engine;
   readonly probe: Probe;
   readonly agreedBatch: number;
@@ -20,16 +20,16 @@ export interface BuildingNode {
 }
 
 export class PageBuilder {
-  readonly #node: BuildingNode;
+  readonly #node: PageBuilderHost;
   readonly #clock: Clock;
-  readonly #hold: Hold;
+  readonly #hold: KeyHold;
   readonly #minBytes: number;
   readonly #setsHeadEarly: boolean;
   /** The commit log batch of the pages that were stored last. */
   #storedBatch = 0;
 
   /** The simulator sets `isTiny`, so that faults can fall between many entries. */
-  constructor(node: BuildingNode, clock: Clock, hold: Hold, isTiny: boolean) {
+  constructor(node: PageBuilderHost, clock: Clock, hold: KeyHold, isTiny: boolean) {
     this.#node = node;
     this.#clock = clock;
     this.#hold = hold;

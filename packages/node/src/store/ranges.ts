@@ -21,7 +21,7 @@ export function positionRange(bucket: number, first: number, last: number): KeyR
 }
 
 /** The smallest range that covers all of `ranges`, which must be in ascending order. */
-export function hullOf(ranges: readonly KeyRange[]): KeyRange {
+export function enclosingRangeOf(ranges: readonly KeyRange[]): KeyRange {
   const [from = new Uint8Array(0), to] = [ranges[0]?.from, ranges.at(-1)?.to];
   return to === undefined ? { from } : { from, to };
 }

@@ -2,67 +2,72 @@
  * Reads and writes a node's records in the storage engine, and builds the new record for each write.
  *
  * Nearly all writes are "blind", meaning that the client sent no causal context, and their key has a short version
- * vector. Their records are encoded directly into the memtable (`record/single.ts`). All other writes take a slower
- * path that decodes the record into objects (`record/write.ts`). Both paths produce the same bytes.
+ * vector. Their records are encoded directly into the memtable (`record/encoded-record.ts`). All other writes take a
+ * slower path that decodes the record into objects (`record/write.ts`). Both paths produce the same bytes.
  */
 import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { STRING } from '@torc/base/record/value-type';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
+import { decodeRecord, encodedRecordBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
 import {
-  vectorEnd,
-  rewriteBlindRecord,
-  winnerExpiresIn,
-  writeFirstRecord,
-  SeenClock,
+  vectorEndOffset,
+  overwriteRecordInPlace,
+  winnerExpiryInView,
+  writeInitialRecord,
+  VersionVectorScan,
 } from '@torc/base/record/in-place';
 import { withoutLosingCollections } from '@torc/base/record/losing-collections';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
-  blindIntervals,
-  blindRecordBytes,
+  vectorLengthAfterBlindWrite,
+  blindWriteRecordBytes,
   highestStampAt,
-  isSingleRecord,
-  namesBytes,
+  isSingleSiblingRecord,
+  optionalFieldsBytes,
   siblingCount,
   supersedes,
   winnerExpiresAtMs,
   winnerIsTombstone,
-  winnerOrderStamp,
+  winnerLastWriteWinsStamp,
   winnerStamp,
   winnerType,
-  winnerValueAt,
+  winnerValueOffset,
   winnerValueBytes,
-  writeBlindRecord,
-  writeNames,
-  type BlindVersion,
-} from '@torc/base/record/single';
-import { highestKnown, orderStampFor, writeRecord } from '@torc/base/record/write';
-import { cutCopy } from '@torc/base/slab';
+  encodeBlindWrite,
+  writeOptionalFields,
+  type BlindWriteMetadata,
+} from '@torc/base/record/encoded-record';
+import { highestKnownStamp, forwardedWriteStamp, recordAfterWrite } from '@torc/base/record/write';
+import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
 import type { Draft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
-import { ADDS_VALUE, ENTRY_HEADER_BYTES, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import {
+  KEY_COUNT_INCREMENT,
+  ENTRY_HEADER_BYTES,
+  KEY_COUNT_DECREMENT,
+  KEY_COUNT_UNCHANGED,
+} from '@torc/storage/commit-log/entry';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
-import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
-import { liveSiblings } from '@torc/base/record/fate';
+import { FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
+import { liveSiblings } from '@torc/base/record/visibility';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { CollectionGate } from './collections/collection-gate.ts';
 import { StoredCollections, type StoredCollectionsParts } from './collections/stored-collections.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
-import { StampAliases } from './collections/stamp-aliases.ts';
+import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { Patcher } from './collections/patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { ExpiryWatch } from './expiry-watch.ts';
 import { RunningCommand } from './running-command.ts';
-import { requireFewSiblings } from './sibling-limits.ts';
-import { orderStampIn } from './order-stamp.ts';
+import { requireSiblingLimits } from './sibling-limits.ts';
+import { forwardedWriteOrderStamp } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
-import { Scratch, WriteSet, type WriteTotals } from './write-set.ts';
+import { ScratchBuffer, WriteSet, type WriteTotals } from './write-set.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
 export interface RecordStoreIdentity {
@@ -100,7 +105,7 @@ export class RecordStore {
   readonly #clock: ExpiryClock;
   readonly #limits: NodeLimits;
   readonly #siblingBuckets: ReadonlySet<number>;
-  readonly #version: BlindVersion;
+  readonly #version: BlindWriteMetadata;
   readonly #dropsSiblings: boolean;
   readonly #keepsType: boolean;
   readonly #view = new RecordView();
@@ -114,7 +119,7 @@ export class RecordStore {
   readonly pages: StoredPages;
   readonly gate: CollectionGate = new CollectionGate();
   readonly garbage: GarbageQueue = new GarbageQueue();
-  readonly stampAliases: StampAliases = new StampAliases();
+  readonly stampAliases: WatchStampAliases = new WatchStampAliases();
   readonly #patcher: Patcher;
   readonly collections: StoredCollections;
   readonly writeSetBug: WriteSetBug | undefined;
@@ -136,8 +141,8 @@ export class RecordStore {
    * ones usually read from the same input buffer.
    */
   readonly #pendingValues = new ValueCopier();
-  readonly #seen = new SeenClock();
-  #scratch: Scratch | undefined;
+  readonly #seen = new VersionVectorScan();
+  #scratch: ScratchBuffer | undefined;
 
   constructor(parts: RecordStoreParts, identity: RecordStoreIdentity) {
     this.#identity = identity;
@@ -168,7 +173,7 @@ export class RecordStore {
 
   /** Prefetches the memory that reads and writes of these keys will access. */
   fetch(keys: readonly EngineKey[], count: number): void {
-    this.#engine.fetch(keys, count);
+    this.#engine.prefetch(keys, count);
   }
 
   /** Releases references to large value buffers, so that they can be garbage-collected. */
@@ -177,7 +182,7 @@ export class RecordStore {
     this.#pendingValues.forget();
   }
 
-  /** Reads the key's newest live value. Throws `NEEDS_LOAD` if that requires a disk read. */
+  /** Reads the key's newest live value. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
   read(key: EngineKey, into: ReadView): boolean {
     const view = this.#view;
     into.live = false;
@@ -185,10 +190,10 @@ export class RecordStore {
     if (!this.#engine.read(key, view)) return false;
     const { bytes, start } = view;
     into.pendingBatch = view.pendingBatch;
-    if (siblingCount(bytes, start) > 1 && this.running.isOn) this.#noteExpiredSiblings(key);
+    if (siblingCount(bytes, start) > 1 && this.running.isActive) this.#noteExpiredSiblings(key);
     if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
-    const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
-    const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
+    const words = view.from === FROM_ACTIVE_MEMTABLE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
+    const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiryInView(words, start);
     if (this.hasExpired(expiresAtMs)) {
       this.running.foundExpired(key);
       this.expiries.onFound?.(key, expiresAtMs);
@@ -197,7 +202,7 @@ export class RecordStore {
     if (expiresAtMs !== 0) this.expiries.foundAlive(expiresAtMs);
     into.live = true;
     into.bytes = bytes;
-    into.valueStart = winnerValueAt(bytes, start);
+    into.valueStart = winnerValueOffset(bytes, start);
     into.valueEnd = into.valueStart + winnerValueBytes(bytes, start);
     into.expiresAtMs = expiresAtMs;
     into.type = winnerType(bytes, start);
@@ -258,16 +263,16 @@ export class RecordStore {
     return this.#engine.read(key, view) ? winnerStamp(view.bytes, view.start) : 0;
   }
 
-  /** Returns a decoded copy of the record, if any. Throws `NEEDS_LOAD` if that requires a disk read. */
+  /** Returns a decoded copy of the record, if any. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
   record(key: EngineKey): TorcRecord | undefined {
     const view = this.#view;
     return this.#engine.read(key, view) ? decodeRecord(view.bytes, view.start, view.end) : undefined;
   }
 
-  /** Returns a copy of the record's bytes, if any. Throws `NEEDS_LOAD` if that requires a disk read. */
+  /** Returns a copy of the record's bytes, if any. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
   recordBytes(key: EngineKey): Uint8Array | undefined {
     const view = this.#view;
-    return this.#engine.read(key, view) ? cutCopy(view.bytes, view.start, view.end) : undefined;
+    return this.#engine.read(key, view) ? copyToSlab(view.bytes, view.start, view.end) : undefined;
   }
 
   get lineageFloor(): number {
@@ -317,9 +322,9 @@ export class RecordStore {
     const old = this.#view;
     let found = foundBefore;
     if (found && winnerType(old.bytes, old.start) !== STRING) this.garbage.replaces(key.bucket, old, next);
-    if (old.from === FROM_ACTIVE) {
+    if (old.from === FROM_ACTIVE_MEMTABLE) {
       const words = this.#engine.memtable.wordsOf(old.ref);
-      this.#seen.look(words, old.start, this.#identity);
+      this.#seen.scan(words, old.start, this.#identity);
       if (this.#stamps.prepare(this.#seen)) found = this.#engine.readForWrite(key, old);
       else if (this.#seen.own >= 0) return this.#overwrite(key, next, words);
     }
@@ -334,17 +339,17 @@ export class RecordStore {
     const engine = this.#engine;
     const old = this.#view;
     const version = this.#aim(next, old.start);
-    const change = changeOf(!winnerIsTombstone(old.bytes, old.start), !next.tombstone);
-    const clockBytes = vectorEnd(words, old.start);
-    const ref = engine.stage(key, old, clockBytes + namesBytes(version) + version.valueBytes, true);
+    const change = valueCountChangeOf(!winnerIsTombstone(old.bytes, old.start), !next.tombstone);
+    const clockBytes = vectorEndOffset(words, old.start);
+    const ref = engine.stage(key, old, clockBytes + optionalFieldsBytes(version) + version.valueBytes, true);
     const into = engine.memtable.bytesOf(ref);
     const at = engine.memtable.recordAt(ref);
     // Copy the old record's version vector into a newly allocated memtable entry. An entry that is overwritten in place
     // already contains it.
     if (ref !== old.ref) copyBytes(old.bytes, old.start, old.start + clockBytes, into, at);
     const intoWords = engine.memtable.wordsOf(ref);
-    const namesAt = rewriteBlindRecord(intoWords, at, this.#seen.own + at - old.start, version);
-    this.#values.copy(next, into, intoWords, writeNames(into, namesAt, version));
+    const namesAt = overwriteRecordInPlace(intoWords, at, this.#seen.own + at - old.start, version);
+    this.#values.copy(next, into, intoWords, writeOptionalFields(into, namesAt, version));
     this.#publish(ref, key, old, change);
   }
 
@@ -354,11 +359,11 @@ export class RecordStore {
    */
   patch(key: EngineKey, next: NextVersion, draft: Draft): boolean {
     const old = this.#view;
-    if (!this.#engine.readForWrite(key, old) || old.from !== FROM_ACTIVE) return false;
+    if (!this.#engine.readForWrite(key, old) || old.from !== FROM_ACTIVE_MEMTABLE) return false;
     const words = this.#engine.memtable.wordsOf(old.ref);
-    if (winnerType(old.bytes, old.start) !== next.type || winnerExpiresIn(words, old.start) !== next.expiresAtMs)
+    if (winnerType(old.bytes, old.start) !== next.type || winnerExpiryInView(words, old.start) !== next.expiresAtMs)
       return false;
-    this.#seen.look(words, old.start, this.#identity);
+    this.#seen.scan(words, old.start, this.#identity);
     if (this.#seen.own < 0 || !this.#patcher.write(old.ref, draft, this.#aim(next, old.start))) return false;
     this.#announce(key);
     return true;
@@ -372,17 +377,17 @@ export class RecordStore {
     if (this.#stamps.prepare(this.#seen)) found = engine.readForWrite(key, old);
     const oldAt = found ? old.start : -1;
     const { actor, lineageFloor } = this.#identity;
-    const intervals = blindIntervals(old.bytes, oldAt, actor, lineageFloor);
+    const intervals = vectorLengthAfterBlindWrite(old.bytes, oldAt, actor, lineageFloor);
     if (intervals < 0) return this.#writeLong(key, next);
     const version = this.#aim(next, oldAt);
-    const change = changeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
-    const ref = engine.stage(key, old, blindRecordBytes(intervals, version), false);
+    const change = valueCountChangeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
+    const ref = engine.stage(key, old, blindWriteRecordBytes(intervals, version), false);
     const into = engine.memtable.bytesOf(ref);
     const words = engine.memtable.wordsOf(ref);
     const at = engine.memtable.recordAt(ref);
     const valueAt = found
-      ? writeBlindRecord(into, at, old.bytes, oldAt, version)
-      : writeNames(into, writeFirstRecord(words, at, version), version);
+      ? encodeBlindWrite(into, at, old.bytes, oldAt, version)
+      : writeOptionalFields(into, writeInitialRecord(words, at, version), version);
     this.#values.copy(next, into, words, valueAt);
     this.#publish(ref, key, old, change);
   }
@@ -391,7 +396,7 @@ export class RecordStore {
   #publish(ref: number, key: EngineKey, old: RecordView, change: number): void {
     const engine = this.#engine;
     const { running } = this;
-    if (running.isOn) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
+    if (running.isActive) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     engine.publish(ref, key, old, change);
     this.#announce(key);
   }
@@ -406,12 +411,14 @@ export class RecordStore {
    * Fills the reusable `#version` object with the timestamps and metadata of a write. `oldAt` is the byte offset of the
    * record that the write replaces, or -1 if there is no such record.
    */
-  #aim(next: NextVersion, oldAt: number): BlindVersion {
+  #aim(next: NextVersion, oldAt: number): BlindWriteMetadata {
     const version = this.#version;
     version.stamp = this.#stamps.next(this.#seen);
     const { sentStamp } = this.running;
     version.firstStamp =
-      sentStamp === 0 ? 0 : orderStampFor(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
+      sentStamp === 0
+        ? 0
+        : forwardedWriteStamp(sentStamp, version.stamp, winnerLastWriteWinsStamp(this.#view.bytes, oldAt));
     // A head always has this field, so that its layout does not depend on whether a command was forwarded.
     if (next.type !== STRING && version.firstStamp === 0) version.firstStamp = version.stamp;
     version.type = next.type;
@@ -440,24 +447,24 @@ export class RecordStore {
     const found = this.#engine.readForWrite(key, view);
     const local = found ? decodeRecord(view.bytes, view.start, view.end) : undefined;
     const merged = this.#mergeWith(local, incoming);
-    const size = encodedBytes(merged);
+    const size = encodedRecordBytes(merged);
     if (local !== undefined && size === view.end - view.start) {
       const bytes = encodeRecord(merged);
       if (equalBytes(bytes, 0, size, view.bytes, view.start, view.end)) return view.pendingBatch;
     }
-    requireFewSiblings(merged, size, Number.POSITIVE_INFINITY);
+    requireSiblingLimits(merged, size, Number.POSITIVE_INFINITY);
     this.#engine.admit(merged.siblings.every((sibling) => sibling.tombstone === true));
     if (found) this.garbage.replaces(key.bucket, view);
     const ref = this.#engine.stage(key, view, size, false);
     encodeRecordInto(merged, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
     const batch = this.#engine.openBatch;
-    this.#publish(ref, key, view, changeOf(isValue(local), isValue(merged)));
+    this.#publish(ref, key, view, valueCountChangeOf(isValue(local), isValue(merged)));
     return batch;
   }
 
   /** Like `merge`, for an encoded record. Throws a `CodecError` if the bytes are malformed. */
   mergeBytes(key: EngineKey, incoming: Uint8Array): number {
-    if (!isSingleRecord(incoming, 0, incoming.length)) return this.merge(key, decodeRecord(incoming));
+    if (!isSingleSiblingRecord(incoming, 0, incoming.length)) return this.merge(key, decodeRecord(incoming));
     const engine = this.#engine;
     const view = this.#view;
     const isValueNow = !winnerIsTombstone(incoming, 0);
@@ -465,8 +472,8 @@ export class RecordStore {
     if (found && !supersedes(incoming, 0, view.bytes, view.start)) return this.merge(key, decodeRecord(incoming));
     engine.admit(!isValueNow);
     if (found) this.garbage.replaces(key.bucket, view);
-    const change = changeOf(found && !winnerIsTombstone(view.bytes, view.start), isValueNow);
-    const ref = engine.stage(key, view, incoming.length, view.from === FROM_ACTIVE);
+    const change = valueCountChangeOf(found && !winnerIsTombstone(view.bytes, view.start), isValueNow);
+    const ref = engine.stage(key, view, incoming.length, view.from === FROM_ACTIVE_MEMTABLE);
     copyBytes(incoming, 0, incoming.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     const batch = engine.openBatch;
     this.#publish(ref, key, view, change);
@@ -480,7 +487,7 @@ export class RecordStore {
   }
 
   writeSet(): WriteSet {
-    return new WriteSet(this, (this.#scratch ??= new Scratch()), this.#pendingValues);
+    return new WriteSet(this, (this.#scratch ??= new ScratchBuffer()), this.#pendingValues);
   }
 
   hashOf(key: EngineKey): number {
@@ -490,7 +497,7 @@ export class RecordStore {
   /**
    * Checks that one more write can be added to a transaction. `pending` holds the size in the commit log and the
    * highest replaced timestamp of the transaction's earlier writes. Returns those totals with this write included.
-   * Throws a `Refusal` if the write is rejected, or `NEEDS_LOAD` if a disk read is needed.
+   * Throws a `Refusal` if the write is rejected, or `NEEDS_DISK_ERROR` if a disk read is needed.
    */
   admit(key: EngineKey, next: NextVersion, pending: WriteTotals): WriteTotals {
     this.#admit(key, next);
@@ -501,7 +508,7 @@ export class RecordStore {
   measure(key: EngineKey, valueBytes: number, pending: WriteTotals): WriteTotals {
     const old = this.#view;
     const oldAt = this.#engine.readForWrite(key, old) ? old.start : -1;
-    const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winnerValueAt(old.bytes, oldAt) - oldAt);
+    const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winnerValueOffset(old.bytes, oldAt) - oldAt);
     const recordBytes = headBytes + valueBytes;
     const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
     this.running.requireRoom(logBytes);
@@ -515,7 +522,7 @@ export class RecordStore {
    * write's record has already been built.
    */
   admitRecord(record: TorcRecord, next: NextVersion, admitted: WriteTotals): WriteTotals {
-    const logBytes = admitted.logBytes + encodedBytes(record) - (next.valueEnd - next.valueStart);
+    const logBytes = admitted.logBytes + encodedRecordBytes(record) - (next.valueEnd - next.valueStart);
     this.running.requireRoom(logBytes);
     return { ...admitted, logBytes };
   }
@@ -536,7 +543,7 @@ export class RecordStore {
 
   #admit(key: EngineKey, next: NextVersion): void {
     this.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
-    if (this.running.isOn) this.running.requireRoom(next.valueEnd - next.valueStart);
+    if (this.running.isActive) this.running.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
@@ -568,7 +575,7 @@ export class RecordStore {
     const before = this.record(key);
     // If reserving the timestamp synced the log, read the record again. A failed sync may have rolled back the version
     // that was just read.
-    const isSynced = this.#stamps.prepare({ highest: highestKnown(before, context) });
+    const isSynced = this.#stamps.prepare({ highest: highestKnownStamp(before, context) });
     this.put(key, this.draft(isSynced ? this.record(key) : before, next, context));
   }
 
@@ -578,17 +585,17 @@ export class RecordStore {
     // The new version must win over all known versions, so its timestamp must exceed theirs. Conflict resolution may
     // order a forwarded write by the time at which it was sent, instead of by its timestamp. That time is never later
     // than the timestamp, so exceeding the timestamps is enough.
-    const seen = { highest: highestKnown(local, context) };
+    const seen = { highest: highestKnownStamp(local, context) };
     this.#stamps.prepare(seen);
     const dot = { actor, stamp: this.#stamps.next(seen) };
-    const version = next.version(orderStampIn(local, this.running.sentStamp, dot.stamp, context));
-    const record = writeRecord(
+    const version = next.version(forwardedWriteOrderStamp(local, this.running.sentStamp, dot.stamp, context));
+    const record = recordAfterWrite(
       local,
       version,
       dot,
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
-    requireFewSiblings(record, encodedBytes(record), this.#limits.siblings);
+    requireSiblingLimits(record, encodedRecordBytes(record), this.#limits.siblings);
     return withoutLosingCollections(record);
   }
 
@@ -596,13 +603,13 @@ export class RecordStore {
   put(key: EngineKey, record: TorcRecord): void {
     const engine = this.#engine;
     const old = this.#view;
-    const size = encodedBytes(record);
+    const size = encodedRecordBytes(record);
     this.running.requireRoom(size);
     const wasValue = engine.readForWrite(key, old) && !winnerIsTombstone(old.bytes, old.start);
     if (wasValue) this.garbage.replaces(key.bucket, old);
     const ref = engine.stage(key, old, size, false);
     encodeRecordInto(record, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
-    this.#publish(ref, key, old, changeOf(wasValue, isValue(record)));
+    this.#publish(ref, key, old, valueCountChangeOf(wasValue, isValue(record)));
   }
 }
 
@@ -610,9 +617,9 @@ export class RecordStore {
  * How a write changes the number of values in its database (-1, 0 or 1), given whether the key has a value before and
  * after.
  */
-export function changeOf(before: boolean, after: boolean): number {
-  if (before === after) return SAME_VALUES;
-  return after ? ADDS_VALUE : REMOVES_VALUE;
+export function valueCountChangeOf(before: boolean, after: boolean): number {
+  if (before === after) return KEY_COUNT_UNCHANGED;
+  return after ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
 }
 
 function isValue(record: TorcRecord | undefined): boolean {

@@ -4,14 +4,14 @@ import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
-import { ScanBlocks } from '@torc/storage/read/scan-blocks';
+import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { BlockSource } from '@torc/storage/sstable/block-source';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
 import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '@torc/storage/cursor';
 
 /** The point at which a scan resumes: after this key at this position. */
-export interface ScanPlace {
+export interface ScanResumePoint {
   readonly position: number;
   readonly key: Uint8Array;
 }
@@ -23,17 +23,17 @@ export class RecordWalk {
   readonly cursor: Cursor;
   readonly #engine: Engine;
   readonly #range: KeyRange;
-  readonly #scanBlocks: ScanBlocks | undefined;
+  readonly #scanBlocks: ScanBlockSource | undefined;
 
   constructor(engine: Engine, snapshot: Snapshot, range: KeyRange, blocks?: BlockSource) {
     this.#engine = engine;
     this.#range = range;
-    this.#scanBlocks = blocks instanceof ScanBlocks ? blocks : undefined;
+    this.#scanBlocks = blocks instanceof ScanBlockSource ? blocks : undefined;
     this.cursor = snapshot.cursor(range, blocks);
   }
 
   /** Moves to the first record, or the first one after `after`. Returns whether there is one. */
-  async begin(after?: ScanPlace): Promise<boolean> {
+  async begin(after?: ScanResumePoint): Promise<boolean> {
     const { from } = this.#range;
     if (after === undefined) return this.seek(from);
     const place = new Uint8Array(KEY_PREFIX_BYTES + after.key.length);
@@ -69,7 +69,7 @@ export class RecordWalk {
   }
 
   /** The iterator's current key and position, from which another iterator can resume. */
-  place(): ScanPlace {
+  place(): ScanResumePoint {
     const { position, bytes, start, end } = this.key;
     return { position, key: bytes.slice(start, end) };
   }
@@ -97,7 +97,7 @@ export class RecordWalk {
   #arrive(code: CursorCode): boolean {
     if (code !== AT_ENTRY) return false;
     const { keyBytes, keyStart, keyEnd } = this.cursor;
-    this.key.aimAt(keyBytes, keyStart, keyEnd);
+    this.key.pointAtEncoded(keyBytes, keyStart, keyEnd);
     return true;
   }
 }

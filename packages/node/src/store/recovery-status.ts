@@ -28,7 +28,7 @@ export interface RecoveryStatusParts {
    * Whether any peer has ever accepted this node's startup check while the node was using its current disk. In that
    * check, peers look for evidence that the disk was replaced or is an older copy.
    */
-  hasMet(): boolean;
+  wasAccepted(): boolean;
   /** The other members in the newest topology. */
   others(): readonly number[];
   isDown(actor: number): boolean;
@@ -36,9 +36,9 @@ export interface RecoveryStatusParts {
 
 export class RecoveryStatus {
   readonly #parts: RecoveryStatusParts;
-  readonly #met = new Set<number>();
+  readonly #acceptedBy = new Set<number>();
   #state: RecoveryState = 'new';
-  #doubts = 0;
+  #suspicionCount = 0;
   #onDoubt = (): void => {};
 
   constructor(parts: RecoveryStatusParts) {
@@ -53,8 +53,8 @@ export class RecoveryStatus {
    * The number of times that the node has suspected data loss on its disk. The `suspect` state may last only
    * milliseconds, so code that polls the state could miss it, and should watch this counter instead.
    */
-  get doubts(): number {
-    return this.#doubts;
+  get suspicionCount(): number {
+    return this.#suspicionCount;
   }
 
   get isSuspect(): boolean {
@@ -66,7 +66,7 @@ export class RecoveryStatus {
    * so, the Raft votes and other promises that it made before this start no longer apply.
    */
   get isCleared(): boolean {
-    return this.#doubts > 0 && this.#state === 'sound';
+    return this.#suspicionCount > 0 && this.#state === 'sound';
   }
 
   /**
@@ -75,7 +75,7 @@ export class RecoveryStatus {
    * is needed if this node has already reset its replicas (`isCleared`).
    */
   isAcceptedBy(actor: number): boolean {
-    return this.#met.has(actor) || this.isCleared;
+    return this.#acceptedBy.has(actor) || this.isCleared;
   }
 
   /** `listener` is called when the node finds that it cannot trust its disk, and again when it has recovered. */
@@ -87,9 +87,9 @@ export class RecoveryStatus {
    * Records that a peer has accepted this node's startup check. In that check, the node asks each peer whether it has
    * evidence that the node's disk was replaced or restored from an older copy.
    */
-  met(actor: number): void {
-    this.#met.add(actor);
-    this.look();
+  onAccepted(actor: number): void {
+    this.#acceptedBy.add(actor);
+    this.update();
   }
 
   /**
@@ -97,19 +97,19 @@ export class RecoveryStatus {
    * check, peers look for evidence that the disk was replaced or is an older copy. Call this periodically, because a
    * peer that has not replied yet may go down.
    */
-  look(): void {
+  update(): void {
     if (this.#state !== 'new') return;
     const parts = this.#parts;
     const all = parts.others();
-    if (all.length > 0 && !parts.hasMet()) return;
-    if (all.every((actor) => this.#met.has(actor) || parts.isDown(actor))) this.#state = 'sound';
+    if (all.length > 0 && !parts.wasAccepted()) return;
+    if (all.every((actor) => this.#acceptedBy.has(actor) || parts.isDown(actor))) this.#state = 'sound';
   }
 
   suspect(why: string): void {
     if (this.#state === 'suspect') return;
     this.#parts.probe.reached(`suspect-${why}`);
     this.#state = 'suspect';
-    this.#doubts += 1;
+    this.#suspicionCount += 1;
     this.#onDoubt();
   }
 

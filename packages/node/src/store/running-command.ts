@@ -6,7 +6,7 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { Refusal } from '@torc/base/errors';
 import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/replication/changes';
-import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { Span } from '@torc/collections/pages/span';
 import { ENTRY_HEADER_BYTES, ENTRY_STATE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
@@ -17,7 +17,7 @@ import { ExpiredFields } from './expired-fields.ts';
  * Maximum total size of the records that one command writes. They must fit into one replication message. The margin of
  * 512 KiB allows for version vectors that turn out longer than estimated.
  */
-export const MAX_CHANGE_BYTES: number = LEADER_LIMITS.changesBytes - 512 * 1024;
+export const MAX_CHANGE_BYTES: number = REPLICATION_LIMITS.changesBytes - 512 * 1024;
 
 export class TooManyChanges extends Refusal {
   constructor() {
@@ -34,7 +34,7 @@ export class RunningCommand {
    * writes conflict with concurrent writes, they are ranked by this timestamp.
    */
   sentStamp = 0;
-  isOn = false;
+  isActive = false;
   /**
    * Set if a commit log batch could not be written to disk while the command was running. The command must then stop,
    * because its further writes would not be replicated.
@@ -60,7 +60,7 @@ export class RunningCommand {
   constructor(engine: Engine) {
     this.#engine = engine;
     engine.beforeBatch(() => {
-      if (!this.isOn) return;
+      if (!this.isActive) return;
       this.onCut();
       this.#copy(this.#take());
     });
@@ -68,7 +68,7 @@ export class RunningCommand {
 
   begin(sentStamp: number): void {
     this.sentStamp = sentStamp;
-    this.isOn = true;
+    this.isActive = true;
     this.isHalted = false;
     this.expired = undefined;
     this.#copied = undefined;
@@ -84,7 +84,7 @@ export class RunningCommand {
    */
   end(): ChangeRange | undefined {
     this.sentStamp = 0;
-    this.isOn = false;
+    this.isActive = false;
     const range = this.#take();
     const { words, start, end } = range;
     let at = start;
@@ -95,19 +95,19 @@ export class RunningCommand {
   }
 
   foundExpired(key: EngineKey): void {
-    if (!this.isOn) return;
+    if (!this.isActive) return;
     const { bucket, bytes, start, end } = key;
     this.expired ??= [];
     this.expired.push(
-      key instanceof ExpiredFields ? key : new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start),
+      key instanceof ExpiredFields ? key : new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start),
     );
   }
 
   /** Returns the list for the expired fields of a hash that was read at `nowMs`, or `undefined` if none is needed. */
   foundExpiredFields(db: number, { bytes, start, end }: Span, nowMs: number): ExpiredFields | undefined {
-    if (!this.isOn) return undefined;
+    if (!this.isActive) return undefined;
     const fields = new ExpiredFields(nowMs);
-    fields.aim(db, bytes.slice(start, end), 0, end - start);
+    fields.pointAt(db, bytes.slice(start, end), 0, end - start);
     this.foundExpired(fields);
     return fields;
   }
@@ -117,8 +117,8 @@ export class RunningCommand {
    * all changes of a command must fit into one replication message.
    */
   requireRoom(bytes: number): void {
-    if (this.isOn && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    if (this.isOn && this.#writtenBytes + bytes > MAX_CHANGE_BYTES) throw new TooManyChanges();
+    if (this.isActive && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+    if (this.isActive && this.#writtenBytes + bytes > MAX_CHANGE_BYTES) throw new TooManyChanges();
   }
 
   wrote(bytes: number): void {

@@ -3,7 +3,7 @@
  * between calls, so a caller may be abandoned at any time.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { siblingCount, winnerIsLive, winnerIsTombstone, winnerType } from '@torc/base/record/single';
+import { siblingCount, winnerIsLive, winnerIsTombstone, winnerType } from '@torc/base/record/encoded-record';
 import type { ValueType } from '@torc/base/record/value-type';
 import { AT_END, AT_ENTRY, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
@@ -39,7 +39,7 @@ export class StoredKeys {
 
   /** Returns the next keys, and blocks for disk reads. The list is empty while the memtable is being sorted. */
   next(maxCount: number, wallMs: number): StoredKey[] {
-    const snapshot = this.#engine.snapshots.takeLoose();
+    const snapshot = this.#engine.snapshots.takeUncommitted();
     try {
       const keys = this.#read(snapshot.cursor(bucketRange(this.#db)), maxCount, wallMs);
       this.#from = keys.at(-1)?.key.bytes ?? this.#from;
@@ -70,7 +70,7 @@ export class StoredKeys {
     for (;;) {
       const code = move();
       if (code !== NEEDS_DISK || cursor.wants === undefined) return code;
-      cursor.provide(this.#engine.parts.blocks.loadToHold(cursor.wants));
+      cursor.provide(this.#engine.parts.blocks.loadOwned(cursor.wants));
     }
   }
 }
@@ -81,7 +81,7 @@ function isAt({ keyBytes, keyStart, keyEnd }: Cursor, key: Uint8Array): boolean 
 
 function storedKeyAt({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }: Cursor, wallMs: number): StoredKey {
   const key = new EngineKey();
-  key.aimAt(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)), 0, keyEnd - keyStart);
+  key.pointAtEncoded(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)), 0, keyEnd - keyStart);
   const isDeleted = winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1;
   const state = isDeleted ? 'deleted' : winnerIsLive(recordBytes, recordStart, wallMs) ? 'live' : 'doubtful';
   return { key, state, type: winnerType(recordBytes, recordStart) };

@@ -9,7 +9,7 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
-import { winnerIsLive, winnerValueBytes } from '@torc/base/record/single';
+import { winnerIsLive, winnerValueBytes } from '@torc/base/record/encoded-record';
 import { type CollectionType, STRING, type ValueType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { copyPages } from '@torc/collections/copy';
@@ -51,18 +51,18 @@ interface Value {
  * Swaps the contents of two databases. Resolves when the swap is durable. If it rejects with a `Refusal`, nothing was
  * swapped.
  */
-export async function swapBuckets(parts: SwapParts, buckets: Pair<number>, requireGoing: () => void): Promise<void> {
+export async function swapBuckets(parts: SwapParts, buckets: Pair<number>, requireRunning: () => void): Promise<void> {
   const { engine, recordStore } = parts;
   const keys = new KeyPairs(buckets);
   // Sync pending writes before listing the keys. If an unsynced delete were rolled back later, its key would exist
   // again but be missing from the list.
-  engine.settleNow();
+  engine.commitOrThrow();
   recordStore.onWrite = (key) => keys.add(key);
   let batch: number;
   try {
-    await listKeys(parts, buckets, keys, requireGoing);
+    await listKeys(parts, buckets, keys, requireRunning);
     await engine.load(keys.all().flat(), new RecordView());
-    requireGoing();
+    requireRunning();
     batch = engine.withLoaded(() => exchange(parts, keys.all()));
   } finally {
     recordStore.onWrite = undefined;
@@ -74,7 +74,7 @@ async function listKeys(
   { engine, clock }: SwapParts,
   buckets: Pair<number>,
   keys: KeyPairs,
-  requireGoing: () => void,
+  requireRunning: () => void,
 ): Promise<void> {
   const snapshot = engine.snapshots.take();
   try {
@@ -89,7 +89,7 @@ async function listKeys(
         if (keys.isOverLimit || liveBytes > MAX_BYTES) throw tooLarge();
         records += 1;
         if (records % PAUSE_EVERY === 0) await engine.pause();
-        requireGoing();
+        requireRunning();
       }
     }
   } finally {
@@ -168,8 +168,8 @@ class KeyPairs {
     if (this.#pairs.has(name)) return;
     const [left, right] = this.#buckets;
     this.#pairs.set(name, [
-      new EngineKey().aim(left, key, 0, key.length),
-      new EngineKey().aim(right, key, 0, key.length),
+      new EngineKey().pointAt(left, key, 0, key.length),
+      new EngineKey().pointAt(right, key, 0, key.length),
     ]);
     this.#bytes += key.length;
   }

@@ -7,7 +7,13 @@ import { compareBytes } from '@torc/base/bytes';
 import type { ValueType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
-import { EXTRA_RECORDS, type KeyVisit, type KeyWalkEnd, type KeyWalkOptions, MAX_DEAD_RECORDS } from './key-walk.ts';
+import {
+  MAX_EXTRA_RECORDS,
+  type KeyVisitor,
+  type NextPageStart,
+  type KeyWalkOptions,
+  MAX_DEAD_RECORDS,
+} from './key-walk.ts';
 import type { Keyspace } from './keyspace.ts';
 import { type StoredKey, StoredKeys } from './stored-keys.ts';
 import { ReadView } from './views.ts';
@@ -49,7 +55,7 @@ export class TransactionKeys {
    * Visits one page of live keys, like `walkKeys`. The stored keys decide where the page ends. The keys that the
    * transaction has added within that range come last, and are all visited. `visit` may delete its key.
    */
-  *list(options: ListOptions, visit: KeyVisit): Steps<KeyWalkEnd> {
+  *list(options: ListOptions, visit: KeyVisitor): Steps<NextPageStart> {
     yield* this.#examineWrites();
     const end = yield* this.#listStored(options, visit);
     for (const [at, { key }] of (this.#keyspace.keyChanges?.added ?? []).entries()) {
@@ -68,22 +74,22 @@ export class TransactionKeys {
     }
   }
 
-  *#listStored({ from, behind, most, onExpired }: ListOptions, visit: KeyVisit): Steps<KeyWalkEnd> {
-    const start = new Uint8Array(KEY_PREFIX_BYTES + (behind?.length ?? 0));
+  *#listStored({ from, afterKey, maxKeys, onExpired }: ListOptions, visit: KeyVisitor): Steps<NextPageStart> {
+    const start = new Uint8Array(KEY_PREFIX_BYTES + (afterKey?.length ?? 0));
     writeKeyPrefix(start, 0, this.#db, from);
-    start.set(behind ?? [], KEY_PREFIX_BYTES);
-    const stored = new StoredKeys(this.#engine, this.#db, start, behind !== undefined);
-    const mostDead = Math.max(most, MAX_DEAD_RECORDS);
+    start.set(afterKey ?? [], KEY_PREFIX_BYTES);
+    const stored = new StoredKeys(this.#engine, this.#db, start, afterKey !== undefined);
+    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS);
     let [live, dead, last] = [0, 0, from];
-    for (let wanted = Math.min(most + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
+    for (let wanted = Math.min(maxKeys + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
       for (const one of stored.next(wanted, this.#wallMs)) {
         const { key } = one;
-        if ((live >= most || dead >= mostDead) && key.position !== last) return { nextPosition: key.position };
+        if ((live >= maxKeys || dead >= maxDead) && key.position !== last) return { nextPosition: key.position };
         last = key.position;
         const type = this.#typeOf(one, onExpired);
         if (type === undefined) dead += 1;
         else live += 1;
-        if ((type !== undefined && visit(key, type)) || Math.max(live - most, dead - mostDead) >= EXTRA_RECORDS) {
+        if ((type !== undefined && visit(key, type)) || Math.max(live - maxKeys, dead - maxDead) >= MAX_EXTRA_RECORDS) {
           return { place: { position: last, key: key.bytes.slice(key.start, key.end) } };
         }
         if ((live + dead) % YIELD_EVERY.lookups === 0) yield;
@@ -110,8 +116,8 @@ export class TransactionKeys {
   }
 }
 
-function isWithin(key: EngineKey, { from, behind }: ListOptions, end: KeyWalkEnd): boolean {
-  if (behind === undefined ? key.position < from : !isAfter(key, from, behind)) return false;
+function isWithin(key: EngineKey, { from, afterKey }: ListOptions, end: NextPageStart): boolean {
+  if (afterKey === undefined ? key.position < from : !isAfter(key, from, afterKey)) return false;
   if (end === undefined) return true;
   return 'place' in end ? !isAfter(key, end.place.position, end.place.key) : key.position < end.nextPosition;
 }

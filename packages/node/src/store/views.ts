@@ -1,5 +1,5 @@
 /** Reusable objects for read results and write arguments, so that the hot path allocates nothing per request. */
-import { copyBytes, copyWords, wordsOf } from '@torc/base/bytes';
+import { copyBytes, copyViewBytes, dataViewOf } from '@torc/base/bytes';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
 import type { NewVersion } from '@torc/base/record/write';
 
@@ -145,8 +145,8 @@ export class ValueCopier {
       this.#words = undefined;
       return copyBytes(bytes, valueStart, valueEnd, into, at);
     }
-    this.#words ??= wordsOf(bytes);
-    copyWords(this.#words, valueStart, valueEnd, words, at);
+    this.#words ??= dataViewOf(bytes);
+    copyViewBytes(this.#words, valueStart, valueEnd, words, at);
   }
 
   /**

@@ -13,20 +13,20 @@
  * 5. Collections are changed through drafts, which leave the stored heads and pages untouched until `apply`.
  */
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, equalBytes, wordsOf } from '@torc/base/bytes';
+import { copyBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { Collection } from '@torc/collections/collection';
 import { Draft } from '@torc/collections/pages/draft';
-import { Journal, requireDraftRoom } from '@torc/collections/pages/journal';
-import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
+import { DraftJournal, checkDraftSizeLimit } from '@torc/collections/pages/draft-journal';
+import type { CollectionId, CollectionIdentity } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
-import type { Shape } from '@torc/collections/shape';
+import type { CollectionShape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
 import { MAX_VALUE_BYTES } from '../options.ts';
 import { CollectionStore, type OpenedHead, type PageEditor, type PageReader } from './collections/collection-store.ts';
-import { isHead } from './collections/garbage-queue.ts';
+import { isCollectionHead } from './collections/garbage-queue.ts';
 import { PendingPages } from './collections/pending-pages.ts';
 import type { ExpiryCause } from './expiry-watch.ts';
 import { KeyChanges } from './key-changes.ts';
@@ -49,8 +49,8 @@ interface PendingWrite
   readonly position: number;
   readonly hash: number;
   /**
-   * The offset of this write's key in the transaction's shared buffer (`Scratch`). The value follows the key, from
-   * `valueStart` to `valueEnd`.
+   * The offset of this write's key in the transaction's shared buffer (`ScratchBuffer`). The value follows the key,
+   * from `valueStart` to `valueEnd`.
    */
   readonly keyStart: number;
   readonly valueStart: number;
@@ -93,15 +93,15 @@ const MAX_SEARCHED = 32;
  * A buffer for the keys and values of a transaction's pending writes. It is reused by consecutive transactions, and
  * replaced if it is too small.
  */
-export class Scratch {
+export class ScratchBuffer {
   readonly bytes: Uint8Array;
   readonly words: DataView;
-  readonly journal: Journal;
+  readonly journal: DraftJournal;
 
-  constructor(sizeBytes: number = SCRATCH_BYTES, journal: Journal = new Journal()) {
+  constructor(sizeBytes: number = SCRATCH_BYTES, journal: DraftJournal = new DraftJournal()) {
     this.journal = journal;
     this.bytes = new Uint8Array(sizeBytes);
-    this.words = wordsOf(this.bytes);
+    this.words = dataViewOf(this.bytes);
   }
 }
 
@@ -109,7 +109,7 @@ export class WriteSet implements PageReader, PageEditor {
   readonly mayBeStale = false;
   /** Whether heads and pages are copied when they are read, as is necessary if the set outlasts the turn. */
   protected readonly copiesPages: boolean = false;
-  readonly #journal: Journal;
+  readonly #journal: DraftJournal;
   #pages: PendingPages | undefined;
   #keyChanges: KeyChanges | undefined;
   #editsOldHead = false;
@@ -124,9 +124,9 @@ export class WriteSet implements PageReader, PageEditor {
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
   readonly #values: ValueCopier;
-  #scratch: Scratch;
+  #scratch: ScratchBuffer;
 
-  constructor(store: RecordStore, scratch: Scratch, values: ValueCopier) {
+  constructor(store: RecordStore, scratch: ScratchBuffer, values: ValueCopier) {
     this.#values = values;
     this.#scratch = scratch;
     this.#journal = scratch.journal;
@@ -187,14 +187,14 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** Opens the collection whose head has just been read into `view`. */
   collection(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
-    const copies = words === undefined || this.copiesPages;
-    const head = copies
+    const mustCopy = words === undefined || this.copiesPages;
+    const head = mustCopy
       ? this.#store.pages.copy(bytes, valueStart, valueEnd)
       : new ByteRange(bytes, words, valueStart, valueEnd);
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: false }), head, false);
   }
 
-  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: Shape): Collection {
+  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: CollectionShape): Collection {
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: true }), emptyHead, true);
   }
 
@@ -246,7 +246,7 @@ export class WriteSet implements PageReader, PageEditor {
     return draft;
   }
 
-  newIdentity(_db: number, position: number): Identity {
+  newIdentity(_db: number, position: number): CollectionIdentity {
     const identity = this.#store.collections.newIdentity(position);
     this.#requireNoRollback();
     this.#store.garbage.onNewId();
@@ -267,7 +267,7 @@ export class WriteSet implements PageReader, PageEditor {
   #withinLimits<T>(result: T): T {
     const { logBytes } = this;
     this.#store.running.requireRoom(logBytes);
-    requireDraftRoom(logBytes + this.#journal.end);
+    checkDraftSizeLimit(logBytes + this.#journal.end);
     return result;
   }
 
@@ -280,7 +280,7 @@ export class WriteSet implements PageReader, PageEditor {
     return write === undefined ? this.#store.record(key) : this.#recordOf(write);
   }
 
-  /** Buffers a write. If it throws a `Refusal` or `NEEDS_LOAD`, nothing was added. */
+  /** Buffers a write. If it throws a `Refusal` or `NEEDS_DISK_ERROR`, nothing was added. */
   write(key: EngineKey, next: NextVersion, context?: VersionVector): void {
     const hash = this.#store.hashOf(key);
     const collision = this.#lastWith(hash);
@@ -460,7 +460,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** A head that was replaced before it was stored may leave pages that no stored head has ever named. */
   #queueIfHead(write: PendingWrite): void {
-    if (!isHead(write.type)) return;
+    if (!isCollectionHead(write.type)) return;
     const { bytes, valueStart } = this.#versionOf(write);
     this.#store.garbage.addHead(write.bucket, bytes, valueStart);
   }
@@ -549,10 +549,10 @@ export class WriteSet implements PageReader, PageEditor {
     return undefined;
   }
 
-  #reserve(sizeBytes: number): Scratch {
+  #reserve(sizeBytes: number): ScratchBuffer {
     const { bytes } = this.#scratch;
     if (sizeBytes <= bytes.length) return this.#scratch;
-    this.#scratch = new Scratch(Math.max(sizeBytes, 2 * bytes.length), this.#journal);
+    this.#scratch = new ScratchBuffer(Math.max(sizeBytes, 2 * bytes.length), this.#journal);
     this.#scratch.bytes.set(bytes);
     return this.#scratch;
   }

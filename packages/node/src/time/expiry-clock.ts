@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
-import { STATE_WALL_MS } from '@torc/storage/state-names';
+import { STATE_WALL_MS } from '@torc/storage/state-variable-ids';
 
 type Clocks = Pick<Clock, 'monotonicMs' | 'wallMs'>;
 
@@ -15,10 +15,10 @@ export class ExpiryClock {
   #lastMonotonicMs: number;
   #frozenMs = 0;
 
-  /** `leastMs` is a lower bound for the time, saved by an earlier run of the node. */
-  constructor(clock: Clocks, leastMs: number) {
+  /** `minMs` is a lower bound for the time, saved by an earlier run of the node. */
+  constructor(clock: Clocks, minMs: number) {
     this.#clock = clock;
-    this.#lastMs = leastMs;
+    this.#lastMs = minMs;
     this.#lastMonotonicMs = clock.monotonicMs();
   }
 

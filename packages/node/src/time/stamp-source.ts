@@ -33,7 +33,7 @@ const MIN_AHEAD_SHARE = 0.1;
  * This node saves an upper bound on the timestamps that it has received from peers. The bound is set this far above the
  * highest one, so that it rarely needs to be saved again.
  */
-const HEARD_AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
+const PEER_AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
 
 /**
  * When a peer's timestamp exceeds the upper bound on timestamps that this node has saved to disk, the new bound is set
@@ -48,7 +48,7 @@ const COVERED_AHEAD_STAMPS: number = 100 * STAMPS_PER_MS;
 const FURTHEST_MS = 3652 * 86_400_000;
 
 /** Durable storage for the ceiling: an upper bound on all timestamps that this node has issued. */
-export interface CeilingStore {
+export interface StampCeilingStore {
   /** Saves the upper bound on timestamps and syncs it immediately. Returns false if it could not be written. */
   now(ceiling: number): boolean;
   /**
@@ -56,23 +56,23 @@ export interface CeilingStore {
    * became durable.
    */
   later(ceiling: number, settled: (isDurable: boolean) => void): void;
-  /** The upper bound on peers' timestamps that an earlier run of this node saved with `saveHeard`, or 0. */
-  readonly heard: number;
+  /** The upper bound on peers' timestamps that an earlier run of this node saved with `savePeerCeiling`, or 0. */
+  readonly peerCeiling: number;
   /**
    * Saves an upper bound on the timestamps received from peers, with the next regular log sync. Then calls `settled`
    * with whether the write became durable.
    */
-  saveHeard(stamp: number, settled: (isDurable: boolean) => void): void;
+  savePeerCeiling(stamp: number, settled: (isDurable: boolean) => void): void;
 }
 
 /** The highest timestamp among the versions that a new write replaces. The new write's timestamp must exceed it. */
-export interface Seen {
+export interface HighestSeenStamp {
   readonly highest: number;
 }
 
 export class StampSource {
   readonly #clock: Clock;
-  readonly #store: CeilingStore;
+  readonly #store: StampCeilingStore;
   /**
    * Enables a deliberate bug, which the simulator's checkers are expected to detect. With the bug, timestamps follow
    * the wall clock even if it is behind earlier timestamps.
@@ -80,12 +80,12 @@ export class StampSource {
   readonly #isWallOnly: boolean;
   readonly #turnEnded = (): void => {
     this.#wallIsKnown = false;
-    this.#calmBelow = 0;
+    this.#reservedBelow = 0;
   };
   /**
    * Whether this clock advances to every timestamp received from a peer, even one that is far ahead of the wall clock.
    */
-  #believesAll = false;
+  #adoptsAll = false;
   /**
    * The highest timestamp issued or adopted. It is initialized to a number, because V8 allocates on each store to a
    * field that has ever held another type.
@@ -102,12 +102,12 @@ export class StampSource {
    * The highest timestamp from a peer that this clock did not advance to, because it was too far ahead of the wall
    * clock.
    */
-  #heard = 0;
+  #highestFromPeers = 0;
   /**
    * The value last saved to disk as an upper bound on the timestamps received from peers. It is the highest such
-   * timestamp (`#heard`) plus a margin, so that it rarely needs to be saved again.
+   * timestamp (`#highestFromPeers`) plus a margin, so that it rarely needs to be saved again.
    */
-  #heardCeiling = 0;
+  #peerCeiling = 0;
   /**
    * The lowest logical clock timestamp in the current wall-clock millisecond. The wall clock is read once per
    * event-loop turn.
@@ -118,16 +118,16 @@ export class StampSource {
    * A cached threshold, valid for the current event-loop turn. While the last issued timestamp is below it, enough
    * timestamps are still reserved on disk, and no more need to be reserved.
    */
-  #calmBelow = 0;
+  #reservedBelow = 0;
 
   /** `ceiling` is the last durable upper bound on issued timestamps, or 0 on a new disk. */
-  constructor(clock: Clock, ceiling: number, store: CeilingStore, isWallOnly = false) {
+  constructor(clock: Clock, ceiling: number, store: StampCeilingStore, isWallOnly = false) {
     this.#isWallOnly = isWallOnly;
     this.#clock = clock;
     this.#store = store;
     this.#ceiling = ceiling;
-    this.#heard = store.heard;
-    this.#heardCeiling = store.heard;
+    this.#highestFromPeers = store.peerCeiling;
+    this.#peerCeiling = store.peerCeiling;
     this.#last = Math.max(ceiling, stampAt(clock.wallMs()));
   }
 
@@ -159,7 +159,7 @@ export class StampSource {
    * that has lost its disk, so that the peer does not reissue timestamps.
    */
   get highest(): number {
-    return Math.max(this.#last, this.#heard);
+    return Math.max(this.#last, this.#highestFromPeers);
   }
 
   /**
@@ -168,18 +168,18 @@ export class StampSource {
    * enough ahead of the clock, the sync is asynchronous and a full disk is ignored.
    */
   refresh(): void {
-    if (this.#last < this.#calmBelow) return;
-    this.#raiseInTime();
+    if (this.#last < this.#reservedBelow) return;
+    this.#raiseIfNear();
   }
 
   /**
    * The slow path of `refresh`: raises the saved upper bound on timestamps if the clock is getting close to it. It is a
    * separate method because it contains a closure, for which V8 would allocate a context on every call of `refresh`.
    */
-  #raiseInTime(): void {
+  #raiseIfNear(): void {
     const next = this.#following(0);
     if (next + this.#aheadStamps / 2 <= this.#ceiling) {
-      this.#calmBelow = this.#ceiling - this.#aheadStamps / 2;
+      this.#reservedBelow = this.#ceiling - this.#aheadStamps / 2;
       return;
     }
     const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
@@ -222,7 +222,7 @@ export class StampSource {
    * Returns true if a higher bound had to be synced. Anything that the caller read from the storage engine before that
    * sync may no longer be valid.
    */
-  prepare(seen: Seen): boolean {
+  prepare(seen: HighestSeenStamp): boolean {
     const next = this.#following(seen.highest);
     if (next <= this.#ceiling) return false;
     const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
@@ -240,7 +240,7 @@ export class StampSource {
    * Ensures that the next `count` timestamps above `seen` do not exceed the upper bound saved on disk, by syncing a
    * higher bound if necessary. The timestamps must be issued in this event-loop turn.
    */
-  reserve(seen: Seen, count: number): void {
+  reserve(seen: HighestSeenStamp, count: number): void {
     this.prepare({ highest: this.#following(seen.highest) + count });
   }
 
@@ -261,7 +261,7 @@ export class StampSource {
    * Issues a timestamp above `seen.highest` and above all earlier timestamps. The caller must first call `prepare` in
    * the same event-loop turn, which ensures that the timestamp cannot be issued again after a restart.
    */
-  next(seen: Seen): number {
+  next(seen: HighestSeenStamp): number {
     this.#last = this.#following(seen.highest);
     return this.#last;
   }
@@ -272,7 +272,7 @@ export class StampSource {
    */
   advance(): number {
     this.#last = this.#following(0);
-    if (this.#heard >= this.#last) this.#heard += 1;
+    if (this.#highestFromPeers >= this.#last) this.#highestFromPeers += 1;
     return this.highest + 1;
   }
 
@@ -284,10 +284,10 @@ export class StampSource {
     if (stamp <= this.#last) return;
     const wallMs = this.#clock.wallMs();
     if (stamp > stampAt(wallMs + FURTHEST_MS)) return;
-    if (this.#believesAll || stamp <= stampAt(wallMs + skewMs)) this.#last = stamp;
+    if (this.#adoptsAll || stamp <= stampAt(wallMs + skewMs)) this.#last = stamp;
     // The timestamp is too far ahead to adopt, but record it. This node's wall clock may be the wrong one, or this node
     // may have issued the timestamp itself before losing its disk.
-    else if (stamp > this.#heard) this.#raiseHeard(stamp);
+    else if (stamp > this.#highestFromPeers) this.#recordPeerStamp(stamp);
   }
 
   /**
@@ -298,23 +298,23 @@ export class StampSource {
    * version. During a rebuild, the write may reach only replicas that lack that version, so its timestamp cannot be
    * looked up. Keeping the clock above every received timestamp ensures that the write still wins.
    */
-  believeAll(doesSo: boolean): void {
-    this.#believesAll = doesSo;
-    if (doesSo) this.#last = Math.max(this.#last, Math.min(this.#heard, MAX_STAMP - 1));
+  setAdoptsAll(doesSo: boolean): void {
+    this.#adoptsAll = doesSo;
+    if (doesSo) this.#last = Math.max(this.#last, Math.min(this.#highestFromPeers, MAX_STAMP - 1));
   }
 
   /**
    * Durably records a peer's timestamp that was too far ahead to adopt. If that peer later loses its disk, it needs the
    * value back to avoid reissuing timestamps, even if this node has restarted in between.
    */
-  #raiseHeard(stamp: number): void {
-    this.#heard = stamp;
-    if (stamp <= this.#heardCeiling) return;
-    this.#heardCeiling = Math.min(stamp + HEARD_AHEAD_STAMPS, MAX_STAMP);
-    this.#store.saveHeard(this.#heardCeiling, (isDurable) => {
+  #recordPeerStamp(stamp: number): void {
+    this.#highestFromPeers = stamp;
+    if (stamp <= this.#peerCeiling) return;
+    this.#peerCeiling = Math.min(stamp + PEER_AHEAD_STAMPS, MAX_STAMP);
+    this.#store.savePeerCeiling(this.#peerCeiling, (isDurable) => {
       // If the save failed because the disk was full, reset the saved bound, so that the next timestamp from a peer
       // triggers another attempt.
-      if (!isDurable) this.#heardCeiling = 0;
+      if (!isDurable) this.#peerCeiling = 0;
     });
   }
 
@@ -325,8 +325,8 @@ export class StampSource {
    * A node that has lost its disk calls this to avoid reissuing its old timestamps. That works provided that the node
    * never issued a timestamp more than `ms` ahead of the ones that its peers received.
    */
-  leap(ms: number): void {
-    this.#last = Math.min(this.#following(this.#heard) + ms * STAMPS_PER_MS, MAX_STAMP - 1);
+  skipAhead(ms: number): void {
+    this.#last = Math.min(this.#following(this.#highestFromPeers) + ms * STAMPS_PER_MS, MAX_STAMP - 1);
   }
 
   #following(above: number): number {

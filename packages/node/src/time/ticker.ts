@@ -18,7 +18,7 @@ const HURRIED = { tickMs: 2, forMs: 250 };
  */
 const AWAKE_MS = 150;
 
-export interface Ticked {
+export interface TickHandler {
   /** Called on each tick. `sleptMs` is how long the ticker was asleep since the previous tick. */
   tick(nowMs: number, sleptMs: number): void;
   /** Whether ticks may pause until the next `wake`. */
@@ -27,7 +27,7 @@ export interface Ticked {
 
 export class Ticker {
   readonly #clock: Clock;
-  readonly #ticked: Ticked;
+  readonly #handler: TickHandler;
   #state: 'stopped' | 'awake' | 'asleep' = 'stopped';
   #timer: Timer | undefined;
   /**
@@ -40,9 +40,9 @@ export class Ticker {
   #tickedMs = 0;
   #sleptMs = 0;
 
-  constructor(clock: Clock, ticked: Ticked) {
+  constructor(clock: Clock, handler: TickHandler) {
     this.#clock = clock;
-    this.#ticked = ticked;
+    this.#handler = handler;
   }
 
   get isAsleep(): boolean {
@@ -90,13 +90,13 @@ export class Ticker {
 
   readonly #tick = (): void => {
     const nowMs = this.#clock.monotonicMs();
-    this.#ticked.tick(nowMs, this.#sleptMs);
+    this.#handler.tick(nowMs, this.#sleptMs);
     if (this.#state === 'stopped') return;
     this.#tickedMs = nowMs;
     this.#sleptMs = 0;
     if (this.#wasWoken) this.#awakeUntilMs = nowMs + AWAKE_MS;
     this.#wasWoken = false;
-    if (nowMs >= this.#awakeUntilMs && this.#ticked.isIdle(nowMs)) this.#state = 'asleep';
+    if (nowMs >= this.#awakeUntilMs && this.#handler.isIdle(nowMs)) this.#state = 'asleep';
     else this.#schedule(nowMs);
   };
 }

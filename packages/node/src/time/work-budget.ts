@@ -6,8 +6,8 @@
  *    waits for a core does not count.
  * 2. Once earlier runs have used up a turn, further runs wait for a later turn, unless they are small.
  *
- * `TurnWork` decides whether a connection may start its next command. This budget also covers forwarded commands, and
- * commands that resume after a wait.
+ * `TurnTimeBudget` decides whether a connection may start its next command. This budget also covers forwarded commands,
+ * and commands that resume after a wait.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { TurnQueue } from './turn-queue.ts';

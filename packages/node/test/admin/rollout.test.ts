@@ -9,7 +9,7 @@ function partition(up: number[], caughtUp: number[], counted: number[] = [1, 2, 
 }
 
 const HEALTHY = partition([1, 2, 3], [1, 2, 3]);
-const ALONE = partition([1], []);
+const NO_MAJORITY = partition([1], []);
 
 const CASES: readonly (readonly [name: string, held: SurveyedPartition[], needed: number, behind: number])[] = [
   ['a healthy member may stop', [HEALTHY], 0, 0],
@@ -17,8 +17,13 @@ const CASES: readonly (readonly [name: string, held: SurveyedPartition[], needed
   ['a member may not stop while another replica catches up', [partition([1, 2, 3], [1, 2])], 1, 0],
   ['a member may stop while its own replica catches up', [partition([1, 2, 3], [2, 3])], 0, 1],
   ['a member may not stop during an election', [partition([1, 2, 3], [])], 1, 1],
-  ['a member may stop, but counts as behind, if none of its partitions has a majority', [ALONE, ALONE], 0, 2],
-  ['a partition without a majority does not block a rolling restart', [HEALTHY, ALONE], 0, 0],
+  [
+    'a member may stop, but counts as behind, if none of its partitions has a majority',
+    [NO_MAJORITY, NO_MAJORITY],
+    0,
+    2,
+  ],
+  ['a partition without a majority does not block a rolling restart', [HEALTHY, NO_MAJORITY], 0, 0],
   ['a member may stop at once if its partition has only two replicas', [partition([1, 2], [1, 2], [1, 2])], 0, 0],
   ['a member without replicas counts as caught up', [], 0, 0],
 ];

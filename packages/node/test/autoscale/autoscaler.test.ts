@@ -6,8 +6,8 @@ import { SimClock } from '@torc/sim/clock';
 import type { UnshardedLoad } from '@torc/cluster/autoscale/decide';
 import { Scheduler } from '@torc/sim/scheduler';
 import { Autoscaler } from '../../src/autoscale/autoscaler.ts';
-import { nextNode, type Provider, ProviderError } from '../../src/autoscale/provider.ts';
-import type { ScaledRing, Sight } from '../../src/autoscale/scaled-ring.ts';
+import { nextManagedNode, type NodeProvider, ProviderError } from '../../src/autoscale/provider.ts';
+import type { ScalableRing, RingSnapshot } from '../../src/autoscale/scalable-ring.ts';
 
 const POLICY: Policy = {
   ...DEFAULT_POLICY,
@@ -63,7 +63,7 @@ class World {
     this.scheduler.at(this.scheduler.nowMs() + STEP_MS, step);
   }
 
-  #provider(): Provider {
+  #provider(): NodeProvider {
     return {
       prefix: 'auto-',
       firstNumber: 1,
@@ -85,8 +85,8 @@ class World {
   }
 }
 
-function ringOf(world: World, self: string): ScaledRing {
-  const look = (): Sight => {
+function ringOf(world: World, self: string): ScalableRing {
+  const look = (): RingSnapshot => {
     const { commands, down, isChanging, members } = world;
     const figures = { disk: 0, eventLoop: 0, p99Ms: 0, hotPartition: 0, commands, unsharded: world.unsharded };
     const states = { nodes: members.length, silent: down.size, isChanging, isReplicated: down.size === 0 };
@@ -97,7 +97,7 @@ function ringOf(world: World, self: string): ScaledRing {
     get members() {
       return [...world.members];
     },
-    get named() {
+    get activeAutoscaler() {
       return world.named;
     },
     canRun: (member) => Promise.resolve(!world.down.has(member)),
@@ -106,7 +106,7 @@ function ringOf(world: World, self: string): ScaledRing {
       if (world.fault === 'claim-unconfirmed') return Promise.resolve('no majority has answered');
       return Promise.resolve(world.named === self ? undefined : 'the label differs');
     },
-    look: () => Promise.resolve(look()),
+    observe: () => Promise.resolve(look()),
     planRemoval: () => {
       world.onPlan();
       return Promise.resolve(world.fault === 'no-room' ? 'n1 lacks 3 GiB' : undefined);
@@ -225,7 +225,7 @@ test('an autoscaler without a node provider reports recommendations and starts n
 
 test('the next node name ignores members whose names are not the prefix plus a canonical number', () => {
   const members = ['n7', 'auto-2', 'auto-10', 'auto-011', 'auto-12x', 'auto-13; true', 'auto-1e3'];
-  assert.deepEqual(nextNode(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
+  assert.deepEqual(nextManagedNode(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
 });
 
 test('no node is added for a busy unsharded database, which is sharded as soon as that is safe', async () => {

@@ -31,8 +31,8 @@ test('a full hot-key table rejects keys seen once, and admits a hot key at its s
 
 test('the p99 latency is reported as 0 until there are 100 samples', () => {
   const meter = new HeatMeter(0);
-  meter.waited(900, 0);
+  meter.addLatency(900, 0);
   assert.equal(meter.p99Ms(0), 0);
-  for (let waitMs = 1; waitMs < 200; waitMs += 1) meter.waited(waitMs, 0);
+  for (let waitMs = 1; waitMs < 200; waitMs += 1) meter.addLatency(waitMs, 0);
   assert.equal(meter.p99Ms(0), 198);
 });

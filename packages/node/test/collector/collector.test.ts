@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { orderStamp, type Sibling } from '@torc/base/record/record';
+import { lastWriteWinsStamp, type Sibling } from '@torc/base/record/record';
 import type { Collection } from '@torc/collections/collection';
-import type { Identity } from '@torc/collections/pages/page-store';
-import { EMPTY, Span } from '@torc/collections/pages/span';
+import type { CollectionIdentity } from '@torc/collections/pages/page-store';
+import { EMPTY_SPAN, Span } from '@torc/collections/pages/span';
 import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import type { Shape } from '@torc/collections/shape';
+import type { CollectionShape } from '@torc/collections/shape';
 import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
 import { LIST_SHAPE } from '@torc/collections/types/list';
 import { SORTED_SET_SHAPE, SortedSet } from '@torc/collections/types/sorted-set';
@@ -15,9 +15,9 @@ import { pageBucketOf } from '@torc/storage/key';
 import { checkCollections } from '../../src/collector/check-collections.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import { NextVersion, ReadView } from '../../src/store/views.ts';
-import { FORGETTING, NodeWorld } from '../support/node-world.ts';
+import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
-const TINY: NodeOptions = { ...FORGETTING, treeSizes: TINY_TREE_SIZES };
+const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZES };
 const HOUR_MS = 3_600_000;
 
 class World extends NodeWorld {
@@ -25,10 +25,10 @@ class World extends NodeWorld {
     return this.node.engine.valueCount(pageBucketOf(0));
   }
 
-  edit(key: string, shape: Shape, work: (collection: Collection) => void): Identity {
+  edit(key: string, shape: CollectionShape, work: (collection: Collection) => void): CollectionIdentity {
     const { keyspace } = this.node;
     const bytes = asciiBytes(key);
-    let identity: Identity | undefined;
+    let identity: CollectionIdentity | undefined;
     this.node.withLoaded(() =>
       keyspace.atomically(() => {
         const collection =
@@ -38,12 +38,12 @@ class World extends NodeWorld {
         identity = collection.head.identity;
       }),
     );
-    return identity as Identity;
+    return identity as CollectionIdentity;
   }
 
-  push(key: string, count: number): Identity {
+  push(key: string, count: number): CollectionIdentity {
     return this.edit(key, LIST_SHAPE, (list) => {
-      for (let n = 0; n < count; n += 1) list.tree(0).insertAt(list.tree(0).count, EMPTY, spanOf(`element ${n}`));
+      for (let n = 0; n < count; n += 1) list.tree(0).insertAt(list.tree(0).count, EMPTY_SPAN, spanOf(`element ${n}`));
     });
   }
 
@@ -169,7 +169,7 @@ test('freeing the pages of a trimmed list keeps its WATCH stamp and its rank aga
   await world.expectRest();
   assert.ok(world.pages < 15 && world.winner('key').dot.stamp > stamp);
   assert.equal(watched(), stamp);
-  assert.ok(orderStamp(world.winner('key')) - orderStamp(before) < 20);
+  assert.ok(lastWriteWinsStamp(world.winner('key')) - lastWriteWinsStamp(before) < 20);
   world.push('key', 1);
   assert.notEqual(watched(), stamp);
 });

@@ -2,19 +2,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { EMPTY, Span } from '@torc/collections/pages/span';
+import { EMPTY_SPAN, Span } from '@torc/collections/pages/span';
 import { LIST_SHAPE } from '@torc/collections/types/list';
-import { damagedRanges } from '@torc/storage/care/damage';
+import { damagedRanges } from '@torc/storage/maintenance/damage';
 import type { NodeOptions } from '../../src/options.ts';
 import { ReadView } from '../../src/store/views.ts';
-import { NodeWorld, OPTIONS } from '../support/node-world.ts';
+import { NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
-const UNCOMPRESSED: NodeOptions = { ...OPTIONS, engine: { ...OPTIONS.engine, codec: 0 } };
+const UNCOMPRESSED: NodeOptions = { ...TEST_NODE_OPTIONS, engine: { ...TEST_NODE_OPTIONS.engine, codec: 0 } };
 const ELEMENTS = 1000;
 
 class World extends NodeWorld {
   get tableBytes(): number {
-    return this.node.engine.parts.shelf.liveBytes;
+    return this.node.engine.parts.versionSet.liveBytes;
   }
 
   /** Writes a list of about 100 kB. */
@@ -23,7 +23,7 @@ class World extends NodeWorld {
     keyspace.atomically(() => {
       const tree = keyspace.newCollection(0, asciiBytes(key), 0, key.length, LIST_SHAPE).tree(0);
       for (let n = 0; n < ELEMENTS; n += 1)
-        tree.insertAt(n, EMPTY, Span.of(asciiBytes(`${key} ${n} `.padEnd(100, '.'))));
+        tree.insertAt(n, EMPTY_SPAN, Span.of(asciiBytes(`${key} ${n} `.padEnd(100, '.'))));
     });
   }
 
@@ -32,7 +32,7 @@ class World extends NodeWorld {
     const { keyspace } = this.node;
     this.writeList(key);
     await this.flush();
-    const path = this.node.engine.parts.shelf.current.runs[0]?.tables[0]?.table.path ?? '';
+    const path = this.node.engine.parts.versionSet.current.runs[0]?.tables[0]?.table.path ?? '';
     this.node.withLoaded(() =>
       keyspace.atomically(() =>
         keyspace.openCollection(0, asciiBytes(key), 0, key.length, new ReadView())?.head.splice(0, 0, 0),
@@ -141,6 +141,6 @@ test('newer sorted runs are still compacted while an older table is damaged', as
     });
     await world.flush();
   }
-  const { length } = world.node.engine.parts.shelf.current.runs;
+  const { length } = world.node.engine.parts.versionSet.current.runs;
   assert.ok(length < 12, `${length} runs`);
 });

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import { asBytes, NodeWorld, OPTIONS } from '../support/node-world.ts';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const HOUR_MS = 3_600_000;
 const VALUE = 'v'.repeat(100);
 
-async function opened(options = OPTIONS, cruelty = 0, seed = 1): Promise<NodeWorld> {
+async function opened(options = TEST_NODE_OPTIONS, cruelty = 0, seed = 1): Promise<NodeWorld> {
   const world = new NodeWorld(seed);
   await world.open(options, cruelty);
   return world;
@@ -92,13 +92,16 @@ test('a sibling that expired before a key hold was opened is deleted without inv
 });
 
 test('after its first pass over a table the sweep reads only blocks with expired keys', async () => {
-  const world = await opened({ ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 8 << 20, codec: 0 } });
+  const world = await opened({
+    ...TEST_NODE_OPTIONS,
+    engine: { ...TEST_NODE_OPTIONS.engine, memtableBytes: 8 << 20, codec: 0 },
+  });
   // Twenty keys expire, one every ten seconds, among many that expire much later.
   await fill(world, 20_000, (n) => (n % 1000 === 0 ? 10_000 + 10 * n : HOUR_MS));
   await world.flush();
   await world.restart();
-  const { blocks, shelf } = world.node.engine.parts;
-  const { passing } = blocks;
+  const { blocks, versionSet } = world.node.engine.parts;
+  const { uncached: passing } = blocks;
   const peek = passing.peek.bind(passing);
   let visited = 0;
   passing.peek = (owner, handle) => {
@@ -108,7 +111,7 @@ test('after its first pass over a table the sweep reads only blocks with expired
   await world.pass(8000);
   assert.equal(visited, 0, 'no block is read before the first expiry');
   await world.pass(7000);
-  const tableBlocks = shelf.current.runs[0]?.tables[0]?.placed.meta.blocks ?? 0;
+  const tableBlocks = versionSet.current.runs[0]?.tables[0]?.placed.meta.blocks ?? 0;
   assert.ok(tableBlocks > 500 && visited >= tableBlocks, `${visited} of ${tableBlocks} blocks`);
   visited = 0;
   await world.pass(200_000);
@@ -129,11 +132,11 @@ test('tombstones of expired keys that a full disk rolled back are written again 
 });
 
 test('a damaged block does not prevent the deletion of expired keys in other blocks', async () => {
-  const world = await opened({ ...OPTIONS, engine: { ...OPTIONS.engine, codec: 0 } });
+  const world = await opened({ ...TEST_NODE_OPTIONS, engine: { ...TEST_NODE_OPTIONS.engine, codec: 0 } });
   await fill(world, 2000, () => 5000);
   await world.flush();
   await world.restart();
-  world.disk.flipBit(world.node.engine.parts.shelf.current.runs[0]?.tables[0]?.table.path ?? '', 100, 0);
+  world.disk.flipBit(world.node.engine.parts.versionSet.current.runs[0]?.tables[0]?.table.path ?? '', 100, 0);
   await world.pass(8000);
   assert.ok(world.valueCount > 0 && world.valueCount < 50, `${world.valueCount} values are left`);
 });
@@ -147,7 +150,7 @@ test('FLUSHDB also deletes expired keys that the sweep has not reached yet', asy
 });
 
 test('FLUSHDB deletes a live sibling of a key whose newest sibling has expired', async () => {
-  const world = await opened({ ...OPTIONS, buckets: [{ name: 'carts', db: 0, conflict: 'siblings' }] });
+  const world = await opened({ ...TEST_NODE_OPTIONS, buckets: [{ name: 'carts', db: 0, conflict: 'siblings' }] });
   world.write('a', 'older', { context: [] });
   world.write('a', 'newer', { context: [], expiresAtMs: world.node.wallMs() + 10 });
   await world.pass(20);
@@ -157,7 +160,10 @@ test('FLUSHDB deletes a live sibling of a key whose newest sibling has expired',
 });
 
 test('exactly the expired keys are deleted during random writes, flushes, compactions and crashes', async () => {
-  const options = { ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 16_384, blockBytes: 512 } };
+  const options = {
+    ...TEST_NODE_OPTIONS,
+    engine: { ...TEST_NODE_OPTIONS.engine, memtableBytes: 16_384, blockBytes: 512 },
+  };
   for (let seed = 1; seed <= 6; seed += 1) {
     const world = await opened(options, 0.2, seed);
     const random = world.random.fork('steps');

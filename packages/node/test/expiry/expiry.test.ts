@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import { FORGETTING, NodeWorld } from '../support/node-world.ts';
+import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -57,13 +57,13 @@ test('repeated quick restarts do not advance the expiry clock, so no key expires
   const expiresAtMs = world.node.wallMs() + 60_000;
   world.write('a', 'v', { expiresAtMs });
   await world.turn();
-  for (let life = 0; life < 20; life += 1) {
+  for (let restartIndex = 0; restartIndex < 20; restartIndex += 1) {
     world.node.keyspace.prepare();
-    world.write('other', String(life));
+    world.write('other', String(restartIndex));
     await world.pass(10);
     await world.restart();
-    assert.equal(world.value('a'), 'v', `after ${life + 1} restarts`);
-    assert.equal(world.node.wallMs(), world.clock.wallMs(), `after ${life + 1} restarts`);
+    assert.equal(world.value('a'), 'v', `after ${restartIndex + 1} restarts`);
+    assert.equal(world.node.wallMs(), world.clock.wallMs(), `after ${restartIndex + 1} restarts`);
   }
 });
 
@@ -104,7 +104,7 @@ test('under last-write-wins, an older sibling does not become visible when the n
 /** Creates a world in which each flush also purges tombstones and expired values. */
 async function forgetting(): Promise<NodeWorld> {
   const world = new NodeWorld();
-  await world.open(FORGETTING);
+  await world.open(EAGER_PURGE_OPTIONS);
   return world;
 }
 
@@ -120,7 +120,7 @@ test('compaction into the bottom level purges deleted and expired records perman
     assert.equal(world.valueCount, 2, 'a tombstone is no value, what has expired still counts');
     await world.flush();
     assert.equal(world.valueCount, 1);
-    await world.restart(mode, -HOUR_MS, FORGETTING);
+    await world.restart(mode, -HOUR_MS, EAGER_PURGE_OPTIONS);
     assert.equal(world.valueCount, 1);
     for (const key of ['deleted', 'expired'])
       assert.deepEqual([world.value(key), world.record(key)], [undefined, undefined]);
@@ -148,7 +148,7 @@ test('after a restart with the wall clock set back, the expiry clock is not befo
   await world.pass(3000);
   const forgottenMs = world.node.wallMs();
   await world.flush();
-  await world.restart('dropped', 0, FORGETTING);
+  await world.restart('dropped', 0, EAGER_PURGE_OPTIONS);
   assert.equal(world.record('a'), undefined);
   assert.ok(world.node.wallMs() >= forgottenMs);
 });
@@ -168,7 +168,7 @@ test('compaction does not purge a record with several siblings when the newest o
   world.write('a', 'short', { context: [], expiresAtMs: world.node.wallMs() + 10 });
   await world.pass(20);
   await world.flush();
-  await world.restart('dropped', 0, FORGETTING);
+  await world.restart('dropped', 0, EAGER_PURGE_OPTIONS);
   assert.equal(world.record('a')?.siblings.length, 2);
 });
 
@@ -193,7 +193,7 @@ test('a cached tombstone that compaction has dropped does not hide a later write
   world.write('a', 'v');
   world.remove('a');
   await world.scheduler.settle(world.node.flush());
-  await world.restart('dropped', 0, FORGETTING);
+  await world.restart('dropped', 0, EAGER_PURGE_OPTIONS);
   const value = (key: string) => world.node.withLoaded(() => world.value(key));
   assert.equal(value('a'), undefined);
   assert.equal(world.node.engine.parts.records.count, 1, 'the tombstone is in the record cache');

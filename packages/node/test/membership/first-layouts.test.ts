@@ -4,7 +4,7 @@ import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import { shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { firstLayouts, pinConflict } from '@torc/node/membership/first-layouts';
+import { firstLayouts, layoutPinConflict } from '@torc/node/membership/first-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 
 const ALL = DEFAULT_BUCKETS.map(({ db }) => db);
@@ -31,8 +31,8 @@ test('a list of unsharded databases pins all layouts, whatever the size of the r
 });
 
 test('listing a database as both sharded and unsharded is reported as a conflict', () => {
-  assert.match(pinConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '', /^database 2 is listed as both/);
-  assert.equal(pinConflict({ sharded: [1], unsharded: [2] }), undefined);
+  assert.match(layoutPinConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '', /^database 2 is listed as both/);
+  assert.equal(layoutPinConflict({ sharded: [1], unsharded: [2] }), undefined);
 });
 
 test('the first topology records whether database 0 is sharded on growth', () => {

@@ -1,17 +1,17 @@
 /** Tests the pacer in simulated time, with 1 ms slices of work and a foreground that commits a batch every 10 ms. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { Pacer, SLICE_MS } from '../../src/pacing/pacer.ts';
-import { SHARES, type WorkKind } from '../../src/pacing/shares.ts';
+import { WORK_SHARES, type WorkKind } from '../../src/pacing/shares.ts';
 import { sleep } from '../../src/time/sleep.ts';
 
 class World {
   readonly scheduler = new Scheduler();
   readonly clock = new SimClock(this.scheduler);
-  readonly pacer = new Pacer(this.clock, SILENT_PROBE);
+  readonly pacer = new Pacer(this.clock, NO_OP_PROBE);
   /** The foreground's commit latency, or `undefined` if there are no clients. */
   commitMs: number | undefined;
 
@@ -55,12 +55,12 @@ test('the share of background work falls while commits are slow, recovers, and i
   world.commitMs = 5;
   await world.scheduler.runFor(1000);
   void world.work('catch-up');
-  await world.assertShare('catch-up', SHARES['catch-up'].ceiling);
+  await world.assertShare('catch-up', WORK_SHARES['catch-up'].ceiling);
   world.commitMs = 15;
-  await world.assertShare('catch-up', SHARES['catch-up'].floor);
-  assert.equal(world.pacer.rateShare('compaction'), SHARES.compaction.floor);
+  await world.assertShare('catch-up', WORK_SHARES['catch-up'].floor);
+  assert.equal(world.pacer.rateShare('compaction'), WORK_SHARES.compaction.floor);
   world.commitMs = 5;
-  await world.assertShare('catch-up', SHARES['catch-up'].ceiling);
+  await world.assertShare('catch-up', WORK_SHARES['catch-up'].ceiling);
   world.commitMs = undefined;
   await world.assertShare('catch-up', 1);
 });
@@ -70,24 +70,24 @@ test('lower-priority background work keeps its minimum share while higher-priori
   world.commitMs = 20;
   void world.work('repair');
   void world.work('hints');
-  await world.assertShare('hints', SHARES.hints.ceiling);
-  await world.assertShare('repair', SHARES.repair.floor);
+  await world.assertShare('hints', WORK_SHARES.hints.ceiling);
+  await world.assertShare('repair', WORK_SHARES.repair.floor);
 });
 
 test('attempt() declines work of a kind that has used up its share, without setting a timer', () => {
   const clock = new SimClock(new Scheduler());
   clock.setTimer = (): never => assert.fail('a timer');
-  const pacer = new Pacer(clock, SILENT_PROBE);
+  const pacer = new Pacer(clock, NO_OP_PROBE);
   const attempt = (kind: WorkKind): boolean => pacer.attempt(kind, () => clock.block(2));
   pacer.served(0);
   assert.deepEqual([attempt('catch-up'), attempt('catch-up'), attempt('hints')], [true, false, true]);
-  clock.block(2 / SHARES['catch-up'].floor);
+  clock.block(2 / WORK_SHARES['catch-up'].floor);
   assert.ok(attempt('catch-up'));
 });
 
 test('the p99 latency of a window excludes its slowest 1% of samples', () => {
   const clock = new SimClock(new Scheduler());
-  const pacer = new Pacer(clock, SILENT_PROBE);
+  const pacer = new Pacer(clock, NO_OP_PROBE);
   for (let n = 0; n < 300; n += 1) pacer.served(-((n * 7) % 300));
   clock.block(1000);
   assert.equal(pacer.figures.p99Ms, 296);

@@ -1,22 +1,29 @@
 /** Tests each rule by which background work gets its share of time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FIRST_OUTLOOK, LATE_LOOP_MS, outlookAfter, SHARES, shareOf, WORK_KINDS } from '../../src/pacing/shares.ts';
-import type { Outlook, Window } from '../../src/pacing/shares.ts';
+import {
+  INITIAL_PACING_STATE,
+  MAX_LOOP_LAG_MS,
+  nextPacingState,
+  WORK_SHARES,
+  shareOf,
+  WORK_KINDS,
+} from '../../src/pacing/shares.ts';
+import type { PacingState, LatencyWindow } from '../../src/pacing/shares.ts';
 
-const CALM: Window = { p99Ms: 5, lagMs: 1, hadBackgroundWork: false };
+const CALM: LatencyWindow = { p99Ms: 5, lagMs: 1, hadBackgroundWork: false };
 
-function after(outlook: Outlook, windows: number, window: Partial<Window>): Outlook {
+function after(outlook: PacingState, windows: number, window: Partial<LatencyWindow>): PacingState {
   let last = outlook;
-  for (let n = 0; n < windows; n += 1) last = outlookAfter(last, { ...CALM, ...window });
+  for (let n = 0; n < windows; n += 1) last = nextPacingState(last, { ...CALM, ...window });
   return last;
 }
 
-const USUAL = after(FIRST_OUTLOOK, 10, {});
+const USUAL = after(INITIAL_PACING_STATE, 10, {});
 
 test('higher client latency or event-loop lag halves the background allowance; eight normal windows restore it', () => {
   assert.equal(after(USUAL, 8, { p99Ms: 6, hadBackgroundWork: true }).allowance, 1);
-  assert.equal(after(USUAL, 1, { lagMs: LATE_LOOP_MS + 1 }).allowance, 0.5);
+  assert.equal(after(USUAL, 1, { lagMs: MAX_LOOP_LAG_MS + 1 }).allowance, 0.5);
   const strained = after(USUAL, 4, { p99Ms: 8, hadBackgroundWork: true });
   assert.equal(strained.allowance, 1 / 16);
   assert.equal(after(strained, 8, {}).allowance, 1);
@@ -34,7 +41,7 @@ test('a lasting rise in client latency becomes the baseline, even during continu
 
 test('only the highest-priority active kind of work gets more than its minimum share', () => {
   for (const [at, kind] of WORK_KINDS.entries()) {
-    const { ceiling, floor } = SHARES[kind];
+    const { ceiling, floor } = WORK_SHARES[kind];
     const share = (allowance: number, others: readonly string[]): string =>
       shareOf(kind, allowance, (other) => others.includes(other)).toFixed(3);
     assert.ok(floor > 0);

@@ -1,7 +1,7 @@
 /** Tests when notices of long turns are sent and withdrawn, and on which connections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
+import { FEATURE_BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
 import { BusyNodes, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -46,7 +46,7 @@ interface World {
   readonly pass: (ms: number) => Promise<unknown>;
 }
 
-function world({ features = [BUSY_NOTICES], isTls = false } = {}): World {
+function world({ features = [FEATURE_BUSY_NOTICES], isTls = false } = {}): World {
   const scheduler = new Scheduler();
   const handlers = new PeerHandlers();
   const link = new FakeConnection(features, isTls);

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Clock } from '@torc/base/ports/clock';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { Broker } from '../../src/pubsub/broker.ts';
 import { IncomingQueue } from '../../src/pubsub/incoming-queue.ts';
 import { Subscriber } from '../../src/pubsub/subscriptions.ts';
 
 test('a burst of messages is delivered in order over several turns, and dropped beyond 64 MiB', () => {
   const turnEnds: (() => void)[] = [];
-  const broker = new Broker(SILENT_PROBE);
+  const broker = new Broker(NO_OP_PROBE);
   const queue = new IncomingQueue({ onTurnEnd: (callback) => void turnEnds.push(callback) } as Clock, broker);
   const heard: number[] = [];
   const subscriber = new Subscriber(({ payload }) => void heard.push(payload.byteOffset));

@@ -6,13 +6,13 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import {
-  ENDS,
+  RESULT_KINDS,
   type CommandsMessage,
   decodeCommandMessage,
   type ResultsMessage,
   writeCommand,
   writeCommandsHead,
-  writeEnd,
+  writeResult,
   writeResultsHead,
 } from '../../src/routing/command-codec.ts';
 
@@ -23,15 +23,15 @@ const commands = fc
   .array(
     fc.record({
       count: number,
-      arc: number,
-      firstSent: number,
+      rangeId: number,
+      firstSentStamp: number,
       attempt: number,
       withinMs: number,
       gap: number,
       level: fc.constantFrom(...(['one', 'each_quorum', 1, 16] as const)),
       writes: fc.boolean(),
       isFetch: fc.boolean(),
-      isAgain: fc.boolean(),
+      isRetry: fc.boolean(),
       body: bytes,
     }),
     { maxLength: 5 },
@@ -42,16 +42,16 @@ const results = fc.array(
   fc.record({
     count: number,
     attempt: number,
-    what: fc.constantFrom(...ENDS),
+    kind: fc.constantFrom(...RESULT_KINDS),
     leader: number,
     reply: bytes.map((reply) => ByteRange.of(reply)),
   }),
   { maxLength: 5 },
 );
 
-function encodeCommands({ life, sentMs, commands: list }: CommandsMessage): Uint8Array {
+function encodeCommands({ bootId, sentMs, commands: list }: CommandsMessage): Uint8Array {
   const writer = new ByteWriter(1);
-  writeCommandsHead(writer, life, sentMs, list.length);
+  writeCommandsHead(writer, bootId, sentMs, list.length);
   for (const command of list) writeCommand(writer, command);
   return writer.written;
 }
@@ -59,7 +59,7 @@ function encodeCommands({ life, sentMs, commands: list }: CommandsMessage): Uint
 function encodeResults({ nowMs, results: list }: ResultsMessage): Uint8Array {
   const writer = new ByteWriter(1);
   writeResultsHead(writer, nowMs, list.length);
-  for (const end of list) writeEnd(writer, end);
+  for (const end of list) writeResult(writer, end);
   return writer.written;
 }
 
@@ -75,8 +75,8 @@ function plain(message: object): unknown {
 
 test('forwarded commands and results survive an encoding round trip', () => {
   fc.assert(
-    fc.property(number, number, commands, (life, sentMs, list) => {
-      const message = { type: 'commands', life, sentMs, commands: list } as const;
+    fc.property(number, number, commands, (bootId, sentMs, list) => {
+      const message = { type: 'commands', bootId, sentMs, commands: list } as const;
       assert.deepEqual(plain(decodeCommandMessage(encodeCommands(message))), plain(message));
     }),
     { seed: 1, numRuns: 300 },
@@ -93,13 +93,13 @@ test('forwarded commands and results survive an encoding round trip', () => {
 test('decoding rejects a pipelined command whose predecessor is not in the same message', () => {
   const [first] = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
   const list = [{ ...(first ?? assert.fail()), gap: 1 }];
-  const encoded = encodeCommands({ type: 'commands', life: 3, sentMs: 4, commands: list });
+  const encoded = encodeCommands({ type: 'commands', bootId: 3, sentMs: 4, commands: list });
   assert.throws(() => decodeCommandMessage(encoded), /not in the message/);
 });
 
 test('decoding rejects truncated input, trailing bytes, an unknown version and an impossible count', () => {
   const some = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
-  const whole = encodeCommands({ type: 'commands', life: 3, sentMs: 4, commands: some });
+  const whole = encodeCommands({ type: 'commands', bootId: 3, sentMs: 4, commands: some });
   for (let length = 0; length < whole.length; length += 1) {
     assert.throws(() => decodeCommandMessage(whole.slice(0, length)), CodecError, `${length} bytes`);
   }

@@ -4,20 +4,20 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { partitionOf } from '@torc/base/position';
 import { EngineKey } from '@torc/storage/key';
-import { Cursors, END, firstCursor, lastPositionOf, PLACES } from '../../src/scan/cursor.ts';
+import { Cursors, END_CURSOR, firstCursor, lastPositionOf, CURSORS_PER_POSITION } from '../../src/scan/cursor.ts';
 
 const position = fc.oneof(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(0, 1, 0xfffffffe, 0xffffffff));
 
 test("a key's scan cursor is a safe integer within the cursor range of its ring position", () => {
   fc.assert(
     fc.property(position, fc.uint8Array(), (at, bytes) => {
-      const key = new EngineKey().aim(0, bytes, 0, bytes.length);
+      const key = new EngineKey().pointAt(0, bytes, 0, bytes.length);
       key.position = at;
       const cursor = new Cursors('cluster').of(key);
       assert.ok(Number.isSafeInteger(cursor) && cursor >= firstCursor(at) && cursor < firstCursor(at + 1));
     }),
   );
-  assert.equal(firstCursor(2 ** 32), END);
+  assert.equal(firstCursor(2 ** 32), END_CURSOR);
 });
 
 test('lastPositionOf returns the last ring position of a partition', () => {
@@ -39,11 +39,11 @@ test('the low bits of a scan cursor depend on the key and cluster id, and are ev
   let moved = 0;
   for (let n = 0; n < 16_000; n += 1) {
     new DataView(key.buffer).setUint32(2, n);
-    const aimed = new EngineKey().aim(0, key, 0, key.length);
-    const at = one.of(aimed) % PLACES;
-    assert.equal(same.of(aimed) % PLACES, at);
-    if (other.of(aimed) % PLACES !== at) moved += 1;
-    const sixteenth = Math.floor(at / (PLACES / 16));
+    const aimed = new EngineKey().pointAt(0, key, 0, key.length);
+    const at = one.of(aimed) % CURSORS_PER_POSITION;
+    assert.equal(same.of(aimed) % CURSORS_PER_POSITION, at);
+    if (other.of(aimed) % CURSORS_PER_POSITION !== at) moved += 1;
+    const sixteenth = Math.floor(at / (CURSORS_PER_POSITION / 16));
     counts[sixteenth] = (counts[sixteenth] as number) + 1;
   }
   assert.ok(moved > 15_900);

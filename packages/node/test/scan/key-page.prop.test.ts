@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { END } from '../../src/scan/cursor.ts';
+import { END_CURSOR } from '../../src/scan/cursor.ts';
 import { KeyPage } from '../../src/scan/key-page.ts';
 
 /** Cursors often come from a small range, so that several keys share one. */
@@ -12,7 +12,7 @@ test('a scan page has exactly the keys below its next cursor, and is oversized o
   fc.assert(
     fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
       const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));
-      for (let from = 0; from < END; ) {
+      for (let from = 0; from < END_CURSOR; ) {
         const page = new KeyPage(keys, bytes);
         for (const { cursor, key } of entries) if (cursor >= from && cursor < page.next) page.add(cursor, key);
         const shown = page.finish();

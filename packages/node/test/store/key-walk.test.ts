@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { type KeyWalkEnd, MAX_DEAD_RECORDS } from '../../src/store/key-walk.ts';
+import { type NextPageStart, MAX_DEAD_RECORDS } from '../../src/store/key-walk.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
 const LAST_POSITION = 0xffff_ffff;
@@ -13,27 +13,27 @@ interface Walked {
 }
 
 /** Reads all pages in sequence, as SCAN does. */
-async function walkAll(world: NodeWorld, most: number, between: () => void = () => {}): Promise<Walked> {
+async function walkAll(world: NodeWorld, maxKeys: number, between: () => void = () => {}): Promise<Walked> {
   const keys: string[] = [];
   let largest = 0;
   let from = 0;
-  let behind: Uint8Array | undefined;
+  let afterKey: Uint8Array | undefined;
   for (let pages = 0; pages < 5000; pages += 1) {
     let shown = 0;
-    const page = world.node.keys(0, { from, to: LAST_POSITION, behind, most }, ({ bytes, start, end }) => {
+    const page = world.node.keys(0, { from, to: LAST_POSITION, afterKey, maxKeys }, ({ bytes, start, end }) => {
       keys.push(Buffer.from(bytes.subarray(start, end)).toString('latin1'));
       shown += 1;
       return false;
     });
-    const end: KeyWalkEnd = await world.scheduler.settle(page);
+    const end: NextPageStart = await world.scheduler.settle(page);
     largest = Math.max(largest, shown);
     if (end === undefined) return { keys, largest };
     if ('place' in end) {
       from = end.place.position;
-      behind = end.place.key;
+      afterKey = end.place.key;
     } else {
       from = end.nextPosition;
-      behind = undefined;
+      afterKey = undefined;
     }
     between();
   }
@@ -55,10 +55,10 @@ async function filled(inTables: boolean): Promise<{ world: NodeWorld; keys: stri
 for (const inTables of [false, true]) {
   test(`a scan of keys in ${inTables ? 'tables' : 'memory'} returns each key once, at any page size`, async () => {
     const { world, keys } = await filled(inTables);
-    for (const most of [1, 2, 10, 99, 100, 10_000, Infinity]) {
-      const { keys: shown, largest } = await walkAll(world, most);
-      assert.deepEqual([...shown].sort(), keys, `pages of ${most}`);
-      assert.ok(largest <= most + 64, `${largest} keys in a page of ${most}`);
+    for (const maxKeys of [1, 2, 10, 99, 100, 10_000, Infinity]) {
+      const { keys: shown, largest } = await walkAll(world, maxKeys);
+      assert.deepEqual([...shown].sort(), keys, `pages of ${maxKeys}`);
+      assert.ok(largest <= maxKeys + 64, `${largest} keys in a page of ${maxKeys}`);
     }
   });
 }
@@ -86,14 +86,16 @@ for (const [where, prefix] of [
   test(`a scan page of only deleted keys ends after MAX_DEAD_RECORDS, ${where}`, async () => {
     const world = new NodeWorld(7);
     await world.open();
-    const pageAfterDeleting = async (from: number, to: number): Promise<KeyWalkEnd> => {
+    const pageAfterDeleting = async (from: number, to: number): Promise<NextPageStart> => {
       for (let n = from; n < to; n += 1) {
         world.write(`${prefix}${n}`, 'v');
         world.remove(`${prefix}${n}`);
         if (n % 1000 === 0) await world.turn();
       }
       await world.turn();
-      const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: 10 }, () => assert.fail('nothing is alive'));
+      const page = world.node.keys(0, { from: 0, to: LAST_POSITION, maxKeys: 10 }, () =>
+        assert.fail('nothing is alive'),
+      );
       return world.scheduler.settle(page);
     };
     assert.equal(await pageAfterDeleting(0, MAX_DEAD_RECORDS), undefined);
@@ -105,7 +107,7 @@ for (const [where, prefix] of [
 test('a scan page ends right after the key for which the visitor returns true', async () => {
   const { world } = await filled(false);
   let shown = 0;
-  const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: Infinity }, () => (shown += 1) === 3);
+  const page = world.node.keys(0, { from: 0, to: LAST_POSITION, maxKeys: Infinity }, () => (shown += 1) === 3);
   const end = await world.scheduler.settle(page);
   assert.equal(shown, 3);
   assert.ok(end !== undefined && 'place' in end);

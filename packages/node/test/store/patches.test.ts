@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Collection } from '@torc/collections/collection';
 import { Span } from '@torc/collections/pages/span';
-import { ELEMENTS, LIST_SHAPE, pushElement, removeElements } from '@torc/collections/types/list';
+import { ELEMENTS_TREE, LIST_SHAPE, pushElement, removeElements } from '@torc/collections/types/list';
 import { ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
@@ -31,7 +31,7 @@ function push(world: NodeWorld, number: number): number {
 
 function numbersIn(world: NodeWorld): number[] {
   return world.node.engine.withLoaded(() => {
-    const cursor = (open(world) as Collection).tree(ELEMENTS).cursor();
+    const cursor = (open(world) as Collection).tree(ELEMENTS_TREE).cursor();
     const numbers: number[] = [];
     for (let more = cursor.seekRank(0); more; more = cursor.next())
       numbers.push(Number(String.fromCharCode(...cursor.value().view())));

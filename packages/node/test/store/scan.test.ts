@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { SimRandom } from '@torc/sim/random';
 import { scanValues } from '@torc/testkit/scan-values';
 import type { NodeOptions } from '../../src/options.ts';
-import type { ScanPlace } from '../../src/store/record-walk.ts';
+import type { ScanResumePoint } from '../../src/store/record-walk.ts';
 import { NextVersion } from '../../src/store/views.ts';
-import { asBytes, NodeWorld, OPTIONS } from '../support/node-world.ts';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 /** Returns all keys in order, scanning with this page size. */
 async function scanAll(world: NodeWorld, limit: number, between: () => void = () => {}): Promise<Uint8Array[]> {
   const keys: Uint8Array[] = [];
-  let after: ScanPlace | undefined;
+  let after: ScanResumePoint | undefined;
   for (let pages = 0; pages < 1000; pages += 1) {
     let shown = 0;
     const page = scanValues(world.node, 0, after, limit, (bytes, start, end, value, from, to) => {
@@ -31,7 +31,7 @@ async function scanAll(world: NodeWorld, limit: number, between: () => void = ()
 }
 
 function inScanOrder(keys: readonly Uint8Array[]): Uint8Array[] {
-  const position = (key: Uint8Array): number => positionOf(key, 0, key.length);
+  const position = (key: Uint8Array): number => ringPositionOf(key, 0, key.length);
   return [...keys].sort((a, b) => position(a) - position(b) || compareBytes(a, 0, a.length, b, 0, b.length));
 }
 
@@ -135,7 +135,7 @@ async function filledTables(options: NodeOptions, cruelty: number): Promise<{ wo
 }
 
 test('a scan merges tables and the memtable in order and without duplicates, also with async reads', async () => {
-  const small = { ...OPTIONS, engine: { ...OPTIONS.engine, blockBytes: 512, tableBytes: 4096 } };
+  const small = { ...TEST_NODE_OPTIONS, engine: { ...TEST_NODE_OPTIONS.engine, blockBytes: 512, tableBytes: 4096 } };
   for (const options of [small, { ...small, engine: { ...small.engine, tierRuns: 1, upperShare: 0 } }]) {
     for (const cruelty of [0, 1]) {
       const { world, keys } = await filledTables(options, cruelty);
@@ -150,7 +150,7 @@ test('a scan merges tables and the memtable in order and without duplicates, als
 });
 
 test('a scan page omits a key that is written while the page waits for the disk', async () => {
-  const { world, keys } = await filledTables(OPTIONS, 1);
+  const { world, keys } = await filledTables(TEST_NODE_OPTIONS, 1);
   const shown: Uint8Array[] = [];
   const page = scanValues(world.node, 0, undefined, 1000, (bytes, start, end) => shown.push(bytes.slice(start, end)));
   await world.load(asBytes('{0}new'));

@@ -1,12 +1,12 @@
 /** Tests that a write set is atomic after an error, on a full disk and across a power failure. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { randomFrom } from '@torc/base/draws/random';
+import { seededRandom } from '@torc/base/distributions/random';
 import { Refusal } from '@torc/base/errors';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
 import { NextVersion } from '../../src/store/views.ts';
-import { NodeWorld, OPTIONS } from '../support/node-world.ts';
+import { NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
 
@@ -84,7 +84,10 @@ test('a key written many times in one transaction is logged once', async () => {
 });
 
 test('a transaction gives the same records as direct writes, and discards the writes of failed commands', async (t) => {
-  const options = { ...OPTIONS, buckets: OPTIONS.buckets.map((one) => ({ ...one, conflict: 'siblings' as const })) };
+  const options = {
+    ...TEST_NODE_OPTIONS,
+    buckets: TEST_NODE_OPTIONS.buckets.map((one) => ({ ...one, conflict: 'siblings' as const })),
+  };
   const keys = ['a', 'b', 'c'];
   const failure = new Error('the command fails');
   let siblingsSeen = 0;
@@ -94,7 +97,7 @@ test('a transaction gives the same records as direct writes, and discards the wr
     const { keyspace } = await buffered.open(options);
     // In half of the runs all keys have the same hash.
     if (seed === 11) t.mock.method(Memtable.prototype, 'hashOf', () => 7);
-    const random = randomFrom(seed);
+    const random = seededRandom(seed);
     const pick = (count: number): number => Math.floor(random() * count);
     const recordOf = (world: NodeWorld, key: string) => world.node.keyspace.record(0, Buffer.from(key), 0, 1);
     const valuesOf = (world: NodeWorld, key: string) =>

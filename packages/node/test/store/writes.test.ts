@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal, type RefusalCode } from '@torc/base/errors';
-import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { KEEP, WRITE, type Change } from '../../src/store/keyspace.ts';
-import { requireFewSiblings } from '../../src/store/sibling-limits.ts';
+import { KEEP_VALUE, WRITE_VALUE, type ConditionalWrite } from '../../src/store/keyspace.ts';
+import { requireSiblingLimits } from '../../src/store/sibling-limits.ts';
 import { ReadView } from '../../src/store/views.ts';
-import { asBytes, NodeWorld, OPTIONS } from '../support/node-world.ts';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
-async function opened(options = OPTIONS, cruelty = 0): Promise<NodeWorld> {
+async function opened(options = TEST_NODE_OPTIONS, cruelty = 0): Promise<NodeWorld> {
   const world = new NodeWorld();
   await world.open(options, cruelty);
   return world;
@@ -55,8 +55,8 @@ test('a write with a causal context replaces the versions in that context, and k
 
 test('a record whose siblings exceed the peer message size limit is rejected', () => {
   const record = { vector: [], siblings: [] };
-  requireFewSiblings(record, PEER_LIMITS.recordBytes, 100);
-  const tooLarge = (): void => requireFewSiblings(record, PEER_LIMITS.recordBytes + 1, 100);
+  requireSiblingLimits(record, PEER_LIMITS.recordBytes, 100);
+  const tooLarge = (): void => requireSiblingLimits(record, PEER_LIMITS.recordBytes + 1, 100);
   assert.throws(tooLarge, { name: 'Refusal', code: 'too-many-siblings' });
 });
 
@@ -88,7 +88,7 @@ test('keys of 0 to 64 KiB are accepted, and a longer key is rejected with nothin
 });
 
 test('values up to the size limit are accepted, and a longer one is rejected with nothing written', async () => {
-  const world = await opened({ ...OPTIONS, limits: { ...OPTIONS.limits, valueBytes: 5000 } });
+  const world = await opened({ ...TEST_NODE_OPTIONS, limits: { ...TEST_NODE_OPTIONS.limits, valueBytes: 5000 } });
   world.write('empty', '');
   world.write('largest', 'x'.repeat(5000));
   await refusesNothingWritten(world, 'value-too-long', () => world.write('empty', 'x'.repeat(5001)));
@@ -113,7 +113,7 @@ test('a delete of a key that is absent, deleted or expired writes nothing', asyn
 
 test('a read of a write that is not yet durable reports the log batch to wait for', async () => {
   for (const cruelty of [0, 1]) {
-    const world = await opened(OPTIONS, cruelty);
+    const world = await opened(TEST_NODE_OPTIONS, cruelty);
     world.disk.faults.set({ laterMs: [10, 10] });
     world.node.keyspace.prepare();
     assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: 0 });
@@ -145,11 +145,11 @@ test('after an unsynced delete, a read or a second delete reports the log batch 
 /** SET with NX or XX. */
 function setIf(world: NodeWorld, key: string, wanted: 'absent' | 'present', value: string): boolean {
   const raw = asBytes(value);
-  const change: Change = {
-    decide(current, next): typeof KEEP | typeof WRITE {
-      if (current.live !== (wanted === 'present')) return KEEP;
+  const change: ConditionalWrite = {
+    decide(current, next): typeof KEEP_VALUE | typeof WRITE_VALUE {
+      if (current.live !== (wanted === 'present')) return KEEP_VALUE;
       next.value(raw, 0, raw.length, 0);
-      return WRITE;
+      return WRITE_VALUE;
     },
   };
   const bytes = asBytes(key);
@@ -187,7 +187,7 @@ test('a conditional write treats deleted and expired keys as absent', async () =
 });
 
 test('an operation on an uncached key throws NEEDS_LOAD without effect, and succeeds after a load', async () => {
-  const world = await opened(OPTIONS, 1);
+  const world = await opened(TEST_NODE_OPTIONS, 1);
   for (const value of ['1', '2']) world.write('a', value, { context: [] });
   world.write('b', 'v');
   await world.flush();
@@ -202,7 +202,7 @@ test('an operation on an uncached key throws NEEDS_LOAD without effect, and succ
     () => world.remove('b'),
     () => setIf(world, 'b', 'absent', 'x'),
   ];
-  for (const ask of asks) assert.throws(ask, (error) => error === NEEDS_LOAD);
+  for (const ask of asks) assert.throws(ask, (error) => error === NEEDS_DISK_ERROR);
   assert.deepEqual(held(world), before);
   await world.load('a');
   world.node.withLoaded(() => world.write('a', '3', { context: [] }));

@@ -18,7 +18,7 @@ import type { TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
 import { NextVersion, ReadView } from '../../src/store/views.ts';
 
-export const OPTIONS: NodeOptions = {
+export const TEST_NODE_OPTIONS: NodeOptions = {
   ...DEFAULT_NODE_OPTIONS,
   engine: {
     ...DEFAULT_NODE_OPTIONS.engine,
@@ -32,11 +32,14 @@ export const OPTIONS: NodeOptions = {
 };
 
 /** Options that compact every flush into the bottom level of the LSM tree, which purges dead records. */
-export const FORGETTING: NodeOptions = { ...OPTIONS, engine: { ...OPTIONS.engine, tierRuns: 1, upperShare: 0 } };
+export const EAGER_PURGE_OPTIONS: NodeOptions = {
+  ...TEST_NODE_OPTIONS,
+  engine: { ...TEST_NODE_OPTIONS.engine, tierRuns: 1, upperShare: 0 },
+};
 
 const SILENT: NodeListener = { durable(): void {}, refused(): void {}, stopped(): void {} };
 
-export interface Answer {
+export interface ReadResult {
   readonly value: string | undefined;
   readonly pendingBatch: number;
 }
@@ -53,7 +56,7 @@ export class NodeWorld {
   disk: SimDisk;
   /** The probe of the currently running node. */
   probe: SimProbe | undefined;
-  #lives = 0;
+  #bootCount = 0;
   #node: TorcNode | undefined;
   readonly #view = new ReadView();
 
@@ -68,9 +71,13 @@ export class NodeWorld {
     return this.#node;
   }
 
-  async open(options: NodeOptions = OPTIONS, cruelty = 0, listener: NodeListener = SILENT): Promise<TorcNode> {
-    this.#lives += 1;
-    const random = this.random.fork(`life ${this.#lives}`);
+  async open(
+    options: NodeOptions = TEST_NODE_OPTIONS,
+    cruelty = 0,
+    listener: NodeListener = SILENT,
+  ): Promise<TorcNode> {
+    this.#bootCount += 1;
+    const random = this.random.fork(`life ${this.#bootCount}`);
     const probe = new SimProbe({ random: random.fork('probe'), cruelty });
     const { clock, disk } = this;
     this.probe = probe;
@@ -83,11 +90,11 @@ export class NodeWorld {
   }
 
   /** Simulates a power failure and restarts, with the wall clock shifted by `jumpMs`. */
-  async restart(mode: LossMode = 'dropped', jumpMs = 0, options: NodeOptions = OPTIONS): Promise<TorcNode> {
+  async restart(mode: LossMode = 'dropped', jumpMs = 0, options: NodeOptions = TEST_NODE_OPTIONS): Promise<TorcNode> {
     const wallStartMs = this.clock.wallMs() - this.scheduler.nowMs() + jumpMs;
     this.clock.kill();
     this.clock = new SimClock(this.scheduler, { wallStartMs });
-    this.disk = this.disk.restart(mode, { label: String(this.#lives), clock: this.clock });
+    this.disk = this.disk.restart(mode, { label: String(this.#bootCount), clock: this.clock });
     return this.open(options);
   }
 
@@ -108,7 +115,7 @@ export class NodeWorld {
     return this.node.keyspace.lastStamp;
   }
 
-  read(key: string | Uint8Array): Answer {
+  read(key: string | Uint8Array): ReadResult {
     const bytes = asBytes(key);
     const view = this.#view;
     const live = this.node.keyspace.read(0, bytes, 0, bytes.length, view);
@@ -133,7 +140,7 @@ export class NodeWorld {
   /** Loads the key's record into memory. */
   load(key: string | Uint8Array): Promise<void> {
     const bytes = asBytes(key);
-    return this.scheduler.settle(this.node.load([new EngineKey().aim(0, bytes, 0, bytes.length)]));
+    return this.scheduler.settle(this.node.load([new EngineKey().pointAt(0, bytes, 0, bytes.length)]));
   }
 
   /** Flushes all writes to tables, and waits for the resulting compactions. */

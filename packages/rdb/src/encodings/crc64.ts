@@ -2,7 +2,7 @@
  * The checksum of RDB files and DUMP payloads: CRC-64 with the Jones polynomial, reflected, with initial value 0 and no
  * final XOR. It is computed in two 32-bit halves, eight bytes at a time.
  */
-import { wordsOf, writeU32 } from '@torc/base/bytes';
+import { dataViewOf, writeU32 } from '@torc/base/bytes';
 
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
@@ -29,7 +29,7 @@ export class Crc64 {
   #high = 0;
 
   update(bytes: Uint8Array, start = 0, end: number = bytes.length): this {
-    const words = wordsOf(bytes);
+    const words = dataViewOf(bytes);
     let low = this.#low;
     let high = this.#high;
     let at = start;

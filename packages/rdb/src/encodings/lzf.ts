@@ -6,7 +6,7 @@
  *     111DDDDD LLLLLLLL DDDDDDDD      the same with L + 9 bytes
  */
 import { CodecError } from '@torc/base/errors';
-import { cutBytes } from '@torc/base/slab';
+import { allocateSlabBytes } from '@torc/base/slab';
 
 /** The longest repetition turns 3 bytes into 264. */
 const MAX_RATIO = 88;
@@ -14,7 +14,7 @@ const MAX_RATIO = 88;
 /** `sizeBytes` is the declared size of the result. It is allocated only if the block is long enough to produce it. */
 export function decompressLzf(block: Uint8Array, sizeBytes: number): Uint8Array {
   if (sizeBytes > block.length * MAX_RATIO) throw invalid();
-  const result = cutBytes(sizeBytes);
+  const result = allocateSlabBytes(sizeBytes);
   let from = 0;
   let to = 0;
   while (from < block.length) {

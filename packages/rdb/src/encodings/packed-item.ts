@@ -2,7 +2,7 @@
 import type { ByteReader } from '@torc/base/byte-reader';
 import { latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { cutBytes } from '@torc/base/slab';
+import { allocateSlabBytes } from '@torc/base/slab';
 
 export type PackedItem = Uint8Array | number | bigint;
 
@@ -28,7 +28,7 @@ export function nextItem(items: PackedItems): PackedItem {
 export function itemBytes(item: PackedItem): Uint8Array {
   if (typeof item === 'object') return item;
   const text = String(item);
-  const bytes = cutBytes(text.length);
+  const bytes = allocateSlabBytes(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
   return bytes;
 }

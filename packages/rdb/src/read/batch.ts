@@ -2,7 +2,7 @@
 import type { ContentEvent, OmittedData } from '../events.ts';
 
 /** A parser for the content of a collection. It yields `undefined` while it waits for input. */
-export type Content = Generator<ContentEvent | OmittedData | undefined, void, void>;
+export type ContentParser = Generator<ContentEvent | OmittedData | undefined, void, void>;
 
 const MAX_ITEMS = 1024;
 const MAX_BYTES: number = 1024 * 1024;
@@ -23,7 +23,7 @@ export class Batch<Item> {
   }
 
   /** Emits the items, if there are any. */
-  *flush(): Content {
+  *flush(): ContentParser {
     if (this.#items.length === 0) return;
     const event = this.#eventOf(this.#items);
     this.#items = [];

@@ -7,8 +7,8 @@ import { listpackItems } from '../encodings/listpack.ts';
 import { itemBytes, itemInteger, itemScore, nextItem, type PackedItems } from '../encodings/packed-item.ts';
 import { ziplistItems } from '../encodings/ziplist.ts';
 import type { HashField, ScoredMember } from '../events.ts';
-import { Batch, type Content } from './batch.ts';
-import { type Input, OVERSIZED, type Waiting } from './input.ts';
+import { Batch, type ContentParser } from './batch.ts';
+import { type Input, OVERSIZED_STRING, type ResumableParser } from './input.ts';
 
 type Unpack = (bytes: Uint8Array) => PackedItems;
 
@@ -19,7 +19,7 @@ const PACKED_ELEMENTS = 2;
 /** In place of the length of a score's text, these bytes stand for special values. */
 const SPECIAL_SCORES: Readonly<Record<number, number>> = { 253: Number.NaN, 254: Infinity, 255: -Infinity };
 
-export function* countedElements(input: Input): Content {
+export function* readLengthPrefixedElements(input: Input): ContentParser {
   const batch = elementBatch();
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const element = input.tryString() ?? (yield* input.string());
@@ -28,7 +28,7 @@ export function* countedElements(input: Input): Content {
   yield* batch.flush();
 }
 
-export function* packedElements(input: Input, unpack: Unpack): Content {
+export function* readPackedElements(input: Input, unpack: Unpack): ContentParser {
   const batch = elementBatch();
   for (const item of yield* packedItems(input, unpack)) {
     const element = itemBytes(item);
@@ -37,20 +37,20 @@ export function* packedElements(input: Input, unpack: Unpack): Content {
   yield* batch.flush();
 }
 
-export function* listOfZiplists(input: Input): Content {
-  for (let left = yield* input.length(); left > 0; left -= 1) yield* packedElements(input, ziplistItems);
+export function* listOfZiplists(input: Input): ContentParser {
+  for (let left = yield* input.length(); left > 0; left -= 1) yield* readPackedElements(input, ziplistItems);
 }
 
-export function* listOfListpacks(input: Input): Content {
+export function* listOfListpacks(input: Input): ContentParser {
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const nodeKind = yield* input.length();
-    if (nodeKind === PACKED_ELEMENTS) yield* packedElements(input, listpackItems);
+    if (nodeKind === PACKED_ELEMENTS) yield* readPackedElements(input, listpackItems);
     else if (nodeKind === SINGLE_ELEMENT) yield { kind: 'elements', elements: [yield* input.string()] };
     else throw new CodecError(`a list has a node of the unknown kind ${nodeKind}`);
   }
 }
 
-export function* countedScores(input: Input, encoding: 'binary' | 'text'): Content {
+export function* readLengthPrefixedScores(input: Input, encoding: 'binary' | 'text'): ContentParser {
   const batch = scoreBatch();
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const member = input.tryString() ?? (yield* input.string());
@@ -61,12 +61,12 @@ export function* countedScores(input: Input, encoding: 'binary' | 'text'): Conte
   yield* batch.flush();
 }
 
-function* textScore(input: Input): Waiting<number> {
+function* textScore(input: Input): ResumableParser<number> {
   const length = yield* input.byte();
   return SPECIAL_SCORES[length] ?? itemScore(yield* input.raw(length));
 }
 
-export function* packedScores(input: Input, unpack: Unpack): Content {
+export function* readPackedScores(input: Input, unpack: Unpack): ContentParser {
   const batch = scoreBatch();
   const items = yield* packedItems(input, unpack);
   for (const item of items) {
@@ -80,7 +80,7 @@ export function* packedScores(input: Input, unpack: Unpack): Content {
  * Redis starts with the earliest expiry, and precedes each field with its distance from that time plus 1, or with 0.
  * Valkey follows each value with its expiry, or with -1.
  */
-export function* countedFields(input: Input, expiries: 'none' | 'redis' | 'valkey'): Content {
+export function* readLengthPrefixedFields(input: Input, expiries: 'none' | 'redis' | 'valkey'): ContentParser {
   const batch = fieldBatch();
   const earliestMs = expiries === 'redis' ? yield* input.timeMs() : 0;
   for (let left = yield* input.length(); left > 0; left -= 1) {
@@ -95,7 +95,7 @@ export function* countedFields(input: Input, expiries: 'none' | 'redis' | 'valke
 }
 
 /** With expiries, the earliest one comes first, and each value is followed by its own, or by 0. */
-export function* packedFields(input: Input, unpack: Unpack, expiries: 'none' | 'redis'): Content {
+export function* readPackedFields(input: Input, unpack: Unpack, expiries: 'none' | 'redis'): ContentParser {
   const batch = fieldBatch();
   if (expiries === 'redis') yield* input.timeMs();
   const items = yield* packedItems(input, unpack);
@@ -109,9 +109,9 @@ export function* packedFields(input: Input, unpack: Unpack, expiries: 'none' | '
   yield* batch.flush();
 }
 
-function* packedItems(input: Input, unpack: Unpack): Waiting<PackedItems> {
+function* packedItems(input: Input, unpack: Unpack): ResumableParser<PackedItems> {
   const bytes = input.tryString() ?? (yield* input.string());
-  return bytes === OVERSIZED ? noItems() : unpack(bytes);
+  return bytes === OVERSIZED_STRING ? noItems() : unpack(bytes);
 }
 
 function* noItems(): PackedItems {

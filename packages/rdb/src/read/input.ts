@@ -11,13 +11,13 @@ import { CodecError } from '@torc/base/errors';
 import { Crc64 } from '../encodings/crc64.ts';
 import { decompressLzf } from '../encodings/lzf.ts';
 import { itemBytes } from '../encodings/packed-item.ts';
-import { PREFIX } from '../format.ts';
+import { LENGTH_PREFIX } from '../format.ts';
 
 /** A parser that emits no events. */
-export type Waiting<Result> = Generator<undefined, Result, void>;
+export type ResumableParser<Result> = Generator<undefined, Result, void>;
 
 /** Replaces a string that is too long. Compare by identity. */
-export const OVERSIZED: Uint8Array = new Uint8Array(0);
+export const OVERSIZED_STRING: Uint8Array = new Uint8Array(0);
 
 export const DEFAULT_MAX_STRING_BYTES: number = 32 * 1024 * 1024;
 
@@ -67,32 +67,32 @@ export class Input {
     return this.#has(1) ? this.#bytes[this.#at++] : undefined;
   }
 
-  *byte(): Waiting<number> {
+  *byte(): ResumableParser<number> {
     while (!this.#has(1)) yield;
     return this.#bytes[this.#at++] as number;
   }
 
-  *raw(sizeBytes: number): Waiting<Uint8Array> {
+  *raw(sizeBytes: number): ResumableParser<Uint8Array> {
     while (!this.#has(sizeBytes)) yield;
     return this.#take(0, sizeBytes);
   }
 
   /** Reads a signed 64-bit time, and limits it to the safe integers. */
-  *timeMs(): Waiting<number> {
+  *timeMs(): ResumableParser<number> {
     while (!this.#has(8)) yield;
     const timeMs = readU32(this.#bytes, this.#at) + (readU32(this.#bytes, this.#at + 4) | 0) * TWO_32;
     this.#at += 8;
     return Math.max(Number.MIN_SAFE_INTEGER, Math.min(timeMs, Number.MAX_SAFE_INTEGER));
   }
 
-  *double(): Waiting<number> {
+  *double(): ResumableParser<number> {
     while (!this.#has(8)) yield;
     this.#at += 8;
     return readF64(this.#bytes, this.#at - 8);
   }
 
   /** The result is rounded above 2^53. */
-  *length(): Waiting<number> {
+  *length(): ResumableParser<number> {
     while (this.#lengthEnd(0) === undefined) yield;
     const length = this.#lengthAt(0);
     this.#at += this.#lengthEnd(0) as number;
@@ -100,13 +100,13 @@ export class Input {
   }
 
   /** Reads a length with all its 64 bits. */
-  *u64(): Waiting<bigint> {
+  *u64(): ResumableParser<bigint> {
     while (!this.#has(1)) yield;
-    if (this.#bytes[this.#at] !== PREFIX.length64) return BigInt(yield* this.length());
+    if (this.#bytes[this.#at] !== LENGTH_PREFIX.length64) return BigInt(yield* this.length());
     return readU64BigEndian(yield* this.raw(9), 1);
   }
 
-  *string(): Waiting<Uint8Array> {
+  *string(): ResumableParser<Uint8Array> {
     for (;;) {
       const string = this.tryString();
       if (string !== undefined) return string;
@@ -119,8 +119,9 @@ export class Input {
     if (this.#skipBytes !== undefined) return this.#skip(this.#skipBytes);
     if (!this.#has(1)) return undefined;
     const first = this.#bytes[this.#at] as number;
-    if (first === PREFIX.lzf) return this.#compressedString();
-    if (first >= PREFIX.int8 && first <= PREFIX.int32) return this.#integerString(1 << (first - PREFIX.int8));
+    if (first === LENGTH_PREFIX.lzf) return this.#compressedString();
+    if (first >= LENGTH_PREFIX.int8 && first <= LENGTH_PREFIX.int32)
+      return this.#integerString(1 << (first - LENGTH_PREFIX.int8));
     const start = this.#lengthEnd(0);
     if (start === undefined) return undefined;
     const sizeBytes = this.#lengthAt(0);
@@ -161,16 +162,16 @@ export class Input {
       leftBytes -= stepBytes;
     }
     this.#skipBytes = leftBytes > 0 ? leftBytes : undefined;
-    return leftBytes > 0 ? undefined : OVERSIZED;
+    return leftBytes > 0 ? undefined : OVERSIZED_STRING;
   }
 
   /** Returns the end of the length at `offset`, once it has arrived. Both are relative to the current position. */
   #lengthEnd(offset: number): number | undefined {
     if (!this.#has(offset + 1)) return undefined;
     const first = this.#bytes[this.#at + offset] as number;
-    if (first < PREFIX.length14) return offset + 1;
-    if (first > PREFIX.length64) throw new CodecError(`a length has the unknown encoding ${first}`);
-    const end = offset + (first < PREFIX.length32 ? 2 : first === PREFIX.length32 ? 5 : 9);
+    if (first < LENGTH_PREFIX.length14) return offset + 1;
+    if (first > LENGTH_PREFIX.length64) throw new CodecError(`a length has the unknown encoding ${first}`);
+    const end = offset + (first < LENGTH_PREFIX.length32 ? 2 : first === LENGTH_PREFIX.length32 ? 5 : 9);
     return this.#has(end) ? end : undefined;
   }
 
@@ -178,10 +179,10 @@ export class Input {
     const bytes = this.#bytes;
     const at = this.#at + offset;
     const first = bytes[at] as number;
-    if (first < PREFIX.length14) return first;
-    if (first < PREFIX.length32) return ((first & 0x3f) << 8) | (bytes[at + 1] as number);
+    if (first < LENGTH_PREFIX.length14) return first;
+    if (first < LENGTH_PREFIX.length32) return ((first & 0x3f) << 8) | (bytes[at + 1] as number);
     const word = readU32BigEndian(bytes, at + 1);
-    return first === PREFIX.length32 ? word : word * TWO_32 + readU32BigEndian(bytes, at + 5);
+    return first === LENGTH_PREFIX.length32 ? word : word * TWO_32 + readU32BigEndian(bytes, at + 5);
   }
 
   #take(offset: number, sizeBytes: number): Uint8Array {

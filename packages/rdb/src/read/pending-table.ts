@@ -6,7 +6,7 @@ import { CodecError } from '@torc/base/errors';
 import { compareEntryIds } from '../entry-id.ts';
 import type { EntryId, PendingEntry } from '../events.ts';
 
-export const MAX_REMEMBERED_PENDING: number = 1024 * 1024;
+export const MAX_PENDING_ENTRIES: number = 1024 * 1024;
 
 const MS = 0;
 const SEQUENCE = 1;
@@ -29,7 +29,7 @@ export class PendingTable {
     if (this.#count > 0 && this.#compare(this.#count - 1, id) >= 0) {
       throw new CodecError('the pending entries of a group are out of order');
     }
-    this.#isComplete = this.#count < MAX_REMEMBERED_PENDING;
+    this.#isComplete = this.#count < MAX_PENDING_ENTRIES;
     if (!this.#isComplete) return;
     const at = this.#count * COLUMNS;
     if (at === this.#rows.length) {

@@ -14,8 +14,8 @@ import { latin1Text, printableText, readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { RdbEvent, RdbKey } from '../events.ts';
 import { NEWEST_REDIS_VERSION, OPCODE, TYPE, VALKEY_VERSION } from '../format.ts';
-import { skipKeyMetadata, skipModuleValue } from './foreign-values.ts';
-import { DEFAULT_MAX_STRING_BYTES, Input, OVERSIZED, type Waiting } from './input.ts';
+import { skipKeyMetadata, skipModuleValue } from './unsupported-values.ts';
+import { DEFAULT_MAX_STRING_BYTES, Input, OVERSIZED_STRING, type ResumableParser } from './input.ts';
 import { stringEvent, valueEvents } from './value.ts';
 
 export interface RdbReaderOptions {
@@ -125,7 +125,7 @@ export class RdbReader {
         return yield { kind: 'aux', name: latin1Text(yield* input.string()), value: latin1Text(yield* input.string()) };
       case OPCODE.library: {
         const code = yield* input.string();
-        return yield code === OVERSIZED ? omitted('an oversized function library') : { kind: 'library', code };
+        return yield code === OVERSIZED_STRING ? omitted('an oversized function library') : { kind: 'library', code };
       }
       case OPCODE.moduleData:
         return yield omitted(`global data of the module type ${yield* skipModuleValue(input)}`);
@@ -147,7 +147,7 @@ export class RdbReader {
     }
   }
 
-  *#verifyChecksum(): Waiting<void> {
+  *#verifyChecksum(): ResumableParser<void> {
     const computed = this.#input.checksum();
     const stored = yield* this.#input.raw(computed.length);
     // A server with `rdbchecksum no` writes zeros.
@@ -166,7 +166,7 @@ const SLOT_IMPORT =
   'finish or cancel the migration, and save again';
 
 /** Whether these bytes, at least six, are the start of an RDB file. */
-export function startsAsRdb(bytes: Uint8Array): boolean {
+export function hasRdbMagic(bytes: Uint8Array): boolean {
   return /^(?:REDIS\d|VALKEY)/.test(latin1Text(bytes, 0, 6));
 }
 
@@ -185,6 +185,6 @@ function omitted(detail: string): RdbEvent {
   return { kind: 'omitted', key: undefined, detail };
 }
 
-function* skipLengths(input: Input, count: number): Waiting<void> {
+function* skipLengths(input: Input, count: number): ResumableParser<void> {
   for (let left = count; left > 0; left -= 1) yield* input.length();
 }

@@ -10,7 +10,7 @@ import { CodecError } from '@torc/base/errors';
 import { listpackItems } from '../encodings/listpack.ts';
 import { itemBytes, itemInteger, nextItem, type PackedItems } from '../encodings/packed-item.ts';
 import type { EntryId, StreamEntry } from '../events.ts';
-import { ENTRY_DELETED, ENTRY_HAS_NODE_FIELDS } from '../format.ts';
+import { STREAM_ENTRY_DELETED, STREAM_ENTRY_SAME_FIELDS } from '../format.ts';
 
 /** An entry is decoded whole, and each of its strings takes about 100 bytes of memory, even if it is empty. */
 export const MAX_ENTRY_FIELDS = 131_072;
@@ -26,7 +26,7 @@ export function* nodeEntries(nodeId: EntryId, listpack: Uint8Array): Generator<S
   for (let left = entryCount; left > 0; left -= 1) {
     const flags = nextCount(items);
     const id = { ms: nextSum(items, nodeId.ms), sequence: nextSum(items, nodeId.sequence) };
-    const hasNodeFields = (flags & ENTRY_HAS_NODE_FIELDS) !== 0;
+    const hasNodeFields = (flags & STREAM_ENTRY_SAME_FIELDS) !== 0;
     const fieldCount = hasNodeFields ? nodeFieldCount : nextCount(items);
     if (fieldCount > MAX_ENTRY_FIELDS) return yield;
     if (fieldCount === 0) throw new CodecError('a stream entry has no fields');
@@ -36,7 +36,7 @@ export function* nodeEntries(nodeId: EntryId, listpack: Uint8Array): Generator<S
       strings.push(itemBytes(nextItem(items)));
     }
     nextItem(items);
-    if ((flags & ENTRY_DELETED) === 0) yield { id, strings };
+    if ((flags & STREAM_ENTRY_DELETED) === 0) yield { id, strings };
   }
   if (!items.next().done) throw new CodecError('a stream node has more entries than it declares');
 }

@@ -11,14 +11,14 @@ import { CodecError } from '@torc/base/errors';
 import { compareEntryIds, ZERO_ENTRY_ID } from '../entry-id.ts';
 import type { EntryId, PendingEntry, RdbKey, StreamEntry } from '../events.ts';
 import { UNKNOWN_ENTRIES_READ } from '../format.ts';
-import { Batch, type Content } from './batch.ts';
-import { type Input, readU64BigEndian, type Waiting } from './input.ts';
-import { MAX_REMEMBERED_PENDING, PendingTable } from './pending-table.ts';
+import { Batch, type ContentParser } from './batch.ts';
+import { type Input, readU64BigEndian, type ResumableParser } from './input.ts';
+import { MAX_PENDING_ENTRIES, PendingTable } from './pending-table.ts';
 import { MAX_ENTRY_FIELDS, nodeEntries } from './stream-node.ts';
 
 const ID_BYTES = 16;
 
-export function* streamContent(input: Input, key: RdbKey, layout: number): Content {
+export function* streamContent(input: Input, key: RdbKey, layout: number): ContentParser {
   const seen = { count: 0, lastId: ZERO_ENTRY_ID };
   for (let left = yield* input.length(); left > 0; left -= 1) yield* node(input, seen);
   const length = yield* input.length();
@@ -36,7 +36,7 @@ export function* streamContent(input: Input, key: RdbKey, layout: number): Conte
   }
 }
 
-function* node(input: Input, seen: { count: number; lastId: EntryId }): Content {
+function* node(input: Input, seen: { count: number; lastId: EntryId }): ContentParser {
   const idBytes = yield* input.string();
   const listpack = yield* input.string();
   if (input.excess !== undefined) return;
@@ -57,7 +57,7 @@ function* node(input: Input, seen: { count: number; lastId: EntryId }): Content 
   yield* batch.flush();
 }
 
-function* group(input: Input, key: RdbKey, layout: number): Content {
+function* group(input: Input, key: RdbKey, layout: number): ContentParser {
   const name = yield* input.string();
   const lastDeliveredId = yield* idOfLengths(input);
   const read = layout >= 2 ? yield* input.u64() : UNKNOWN_ENTRIES_READ;
@@ -80,12 +80,12 @@ function* group(input: Input, key: RdbKey, layout: number): Content {
   if (releasedCount > 0) yield { kind: 'consumer', name: new Uint8Array(0), seenAtMs: 0 };
   yield* pendingEntries(input, table, releasedCount);
   if (!table.isComplete) {
-    const detail = `the delivery times and counts of a group's pending entries after the first ${MAX_REMEMBERED_PENDING}`;
+    const detail = `the delivery times and counts of a group's pending entries after the first ${MAX_PENDING_ENTRIES}`;
     yield { kind: 'omitted', key, detail };
   }
 }
 
-function* pendingEntries(input: Input, table: PendingTable, count: number): Content {
+function* pendingEntries(input: Input, table: PendingTable, count: number): ContentParser {
   const batch = new Batch<PendingEntry>((entries) => ({ kind: 'pending', entries }));
   for (let left = count; left > 0; left -= 1) {
     if (batch.add(table.get(idOfBytes(yield* input.raw(ID_BYTES))), 0)) yield* batch.flush();
@@ -94,7 +94,7 @@ function* pendingEntries(input: Input, table: PendingTable, count: number): Cont
 }
 
 /** Skips two settings, the producers with their recent IDs, and two counters. Returns the number of those IDs. */
-function* skipProducers(input: Input): Waiting<number> {
+function* skipProducers(input: Input): ResumableParser<number> {
   let idCount = 0;
   yield* input.length();
   yield* input.length();
@@ -111,7 +111,7 @@ function* skipProducers(input: Input): Waiting<number> {
   return idCount;
 }
 
-function* idOfLengths(input: Input): Waiting<EntryId> {
+function* idOfLengths(input: Input): ResumableParser<EntryId> {
   return { ms: yield* input.u64(), sequence: yield* input.u64() };
 }
 

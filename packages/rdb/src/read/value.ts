@@ -5,38 +5,38 @@ import { listpackItems } from '../encodings/listpack.ts';
 import { ziplistItems } from '../encodings/ziplist.ts';
 import type { CollectionType, KeyEvent, RdbKey } from '../events.ts';
 import { TYPE, VALKEY_VERSION } from '../format.ts';
-import type { Content } from './batch.ts';
+import type { ContentParser } from './batch.ts';
 import {
-  countedElements,
-  countedFields,
-  countedScores,
+  readLengthPrefixedElements,
+  readLengthPrefixedFields,
+  readLengthPrefixedScores,
   listOfListpacks,
   listOfZiplists,
-  packedElements,
-  packedFields,
-  packedScores,
+  readPackedElements,
+  readPackedFields,
+  readPackedScores,
 } from './collections.ts';
-import { skipArray, skipModuleValue } from './foreign-values.ts';
+import { skipArray, skipModuleValue } from './unsupported-values.ts';
 import type { Input } from './input.ts';
 import { streamContent } from './stream.ts';
 
-type Encodings = Readonly<Record<number, readonly [CollectionType, (input: Input, key: RdbKey) => Content]>>;
+type Encodings = Readonly<Record<number, readonly [CollectionType, (input: Input, key: RdbKey) => ContentParser]>>;
 
 const SHARED: Encodings = {
-  [TYPE.list]: ['list', countedElements],
-  [TYPE.listZiplist]: ['list', (input) => packedElements(input, ziplistItems)],
+  [TYPE.list]: ['list', readLengthPrefixedElements],
+  [TYPE.listZiplist]: ['list', (input) => readPackedElements(input, ziplistItems)],
   [TYPE.listOfZiplists]: ['list', listOfZiplists],
   [TYPE.listOfListpacks]: ['list', listOfListpacks],
-  [TYPE.set]: ['set', countedElements],
-  [TYPE.setIntset]: ['set', (input) => packedElements(input, intsetItems)],
-  [TYPE.setListpack]: ['set', (input) => packedElements(input, listpackItems)],
-  [TYPE.zset]: ['zset', (input) => countedScores(input, 'binary')],
-  [TYPE.zsetWithTextScores]: ['zset', (input) => countedScores(input, 'text')],
-  [TYPE.zsetZiplist]: ['zset', (input) => packedScores(input, ziplistItems)],
-  [TYPE.zsetListpack]: ['zset', (input) => packedScores(input, listpackItems)],
-  [TYPE.hash]: ['hash', (input) => countedFields(input, 'none')],
-  [TYPE.hashZiplist]: ['hash', (input) => packedFields(input, ziplistItems, 'none')],
-  [TYPE.hashListpack]: ['hash', (input) => packedFields(input, listpackItems, 'none')],
+  [TYPE.set]: ['set', readLengthPrefixedElements],
+  [TYPE.setIntset]: ['set', (input) => readPackedElements(input, intsetItems)],
+  [TYPE.setListpack]: ['set', (input) => readPackedElements(input, listpackItems)],
+  [TYPE.zset]: ['zset', (input) => readLengthPrefixedScores(input, 'binary')],
+  [TYPE.zsetWithTextScores]: ['zset', (input) => readLengthPrefixedScores(input, 'text')],
+  [TYPE.zsetZiplist]: ['zset', (input) => readPackedScores(input, ziplistItems)],
+  [TYPE.zsetListpack]: ['zset', (input) => readPackedScores(input, listpackItems)],
+  [TYPE.hash]: ['hash', (input) => readLengthPrefixedFields(input, 'none')],
+  [TYPE.hashZiplist]: ['hash', (input) => readPackedFields(input, ziplistItems, 'none')],
+  [TYPE.hashListpack]: ['hash', (input) => readPackedFields(input, listpackItems, 'none')],
   [TYPE.stream1]: ['stream', (input, key) => streamContent(input, key, 1)],
   [TYPE.stream2]: ['stream', (input, key) => streamContent(input, key, 2)],
   [TYPE.stream3]: ['stream', (input, key) => streamContent(input, key, 3)],
@@ -44,15 +44,15 @@ const SHARED: Encodings = {
 
 const REDIS: Encodings = {
   ...SHARED,
-  [TYPE.hashWithExpiries]: ['hash', (input) => countedFields(input, 'redis')],
-  [TYPE.hashListpackWithExpiries]: ['hash', (input) => packedFields(input, listpackItems, 'redis')],
+  [TYPE.hashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'redis')],
+  [TYPE.hashListpackWithExpiries]: ['hash', (input) => readPackedFields(input, listpackItems, 'redis')],
   [TYPE.stream4]: ['stream', (input, key) => streamContent(input, key, 4)],
   [TYPE.stream5]: ['stream', (input, key) => streamContent(input, key, 5)],
 };
 
 const VALKEY: Encodings = {
   ...SHARED,
-  [TYPE.valkeyHashWithExpiries]: ['hash', (input) => countedFields(input, 'valkey')],
+  [TYPE.valkeyHashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'valkey')],
 };
 
 /** Yields `undefined` while it waits for input. The caller must reset `input.excess` before the key's name. */

@@ -1,23 +1,23 @@
 /** A buffer that encodes the lengths, strings and times of the RDB format. It does not compress strings. */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU32BigEndian } from '@torc/base/bytes';
-import { PREFIX } from '../format.ts';
+import { LENGTH_PREFIX } from '../format.ts';
 
 /** An unsigned 64-bit integer. */
-export type Unsigned = number | bigint;
+export type Uint64 = number | bigint;
 
 export class RdbOutput extends ByteWriter {
-  length(value: Unsigned): void {
+  length(value: Uint64): void {
     const near = Number(value);
     if (near < 0x40) this.u8(near);
     else if (near < 0x4000) {
-      this.u8(PREFIX.length14 | (near >>> 8));
+      this.u8(LENGTH_PREFIX.length14 | (near >>> 8));
       this.u8(near & 0xff);
     } else if (near <= 0xffffffff) {
-      this.u8(PREFIX.length32);
+      this.u8(LENGTH_PREFIX.length32);
       this.#u32BigEndian(near);
     } else {
-      this.u8(PREFIX.length64);
+      this.u8(LENGTH_PREFIX.length64);
       this.u64BigEndian(value);
     }
   }
@@ -31,7 +31,7 @@ export class RdbOutput extends ByteWriter {
     this.u53(timeMs);
   }
 
-  u64BigEndian(value: Unsigned): void {
+  u64BigEndian(value: Uint64): void {
     this.#u32BigEndian(Number(BigInt(value) >> 32n));
     this.#u32BigEndian(Number(BigInt.asUintN(32, BigInt(value))));
   }

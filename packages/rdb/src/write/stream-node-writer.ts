@@ -2,7 +2,7 @@
 import { equalBytes } from '@torc/base/bytes';
 import { ListpackWriter } from '../encodings/listpack.ts';
 import type { StreamEntry } from '../events.ts';
-import { ENTRY_HAS_NODE_FIELDS } from '../format.ts';
+import { STREAM_ENTRY_SAME_FIELDS } from '../format.ts';
 import type { RdbOutput } from './rdb-output.ts';
 
 const ID_BYTES = 16;
@@ -20,7 +20,7 @@ export function writeStreamNode(out: RdbOutput, entries: readonly [StreamEntry, 
     const hasNodeFields =
       fieldCount === nodeFields.length &&
       nodeFields.every((field, index) => isEqual(field, strings[2 * index] as Uint8Array));
-    listpack.integer(hasNodeFields ? ENTRY_HAS_NODE_FIELDS : 0);
+    listpack.integer(hasNodeFields ? STREAM_ENTRY_SAME_FIELDS : 0);
     listpack.integer(BigInt.asIntN(64, id.ms - nodeId.ms));
     listpack.integer(BigInt.asIntN(64, id.sequence - nodeId.sequence));
     if (!hasNodeFields) listpack.integer(fieldCount);

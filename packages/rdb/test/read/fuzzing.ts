@@ -1,7 +1,7 @@
 /** Damages a file at random, and checks that the reader either reads it or rejects it, within its limit of memory. */
 import assert from 'node:assert/strict';
 import { CodecError } from '@torc/base/errors';
-import { eventsOf } from './reading.ts';
+import { eventsOf } from './read-events.ts';
 
 const MAX_STRING_BYTES = 16 * 1024;
 

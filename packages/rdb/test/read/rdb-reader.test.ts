@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Crc64 } from '../../src/encodings/crc64.ts';
-import { RdbReader, startsAsRdb } from '../../src/read/rdb-reader.ts';
+import { RdbReader, hasRdbMagic } from '../../src/read/rdb-reader.ts';
 import { RdbOutput } from '../../src/write/rdb-output.ts';
 import { writeStreamNode } from '../../src/write/stream-node-writer.ts';
 import { fuzz, largestAllocation } from './fuzzing.ts';
-import { contentsIn, eventsOf, lossesIn } from './reading.ts';
+import { keyContentsOf, eventsOf, describeSkippedData } from './read-events.ts';
 
 /** Parses hexadecimal bytes. A word in single quotes is a string with its length. */
 function bytesOf(text: string): Buffer {
@@ -20,7 +20,7 @@ function fileOf(body: string | Uint8Array, header = 'REDIS0014'): Buffer {
 }
 
 function valuesIn(file: Uint8Array, db = 0): Record<string, unknown> {
-  return Object.fromEntries([...contentsIn(eventsOf(file), db)].map(([name, { value }]) => [name, value]));
+  return Object.fromEntries([...keyContentsOf(eventsOf(file), db)].map(([name, { value }]) => [name, value]));
 }
 
 const ID = '0000000000000005 0000000000000001';
@@ -69,7 +69,7 @@ test('reads each value encoding, including those that only old Redis versions wr
 });
 
 test('an expiry applies only to the next key', () => {
-  const contents = contentsIn(eventsOf(SAMPLE));
+  const contents = keyContentsOf(eventsOf(SAMPLE));
   assert.deepEqual([contents.get('seconds')?.expiresAtMs, contents.get('lzf')?.expiresAtMs], [1000, undefined]);
 });
 
@@ -99,12 +99,12 @@ test('type 22 and opcode 243 are interpreted by whether the header says Redis or
   assert.deepEqual(valuesIn(fileOf(hash, 'VALKEY080')), { h: fields });
   assert.throws(() => eventsOf(fileOf(hash)), /the type 22 is unknown \(at byte 12, in the key "h"\)/);
   const metadata = `f3 01 01020304 02 05 00  00 'k' 'v'  00 'next' 'v'`;
-  assert.deepEqual(lossesIn(eventsOf(fileOf(metadata))), ['omitted k: metadata of a module']);
+  assert.deepEqual(describeSkippedData(eventsOf(fileOf(metadata))), ['omitted k: metadata of a module']);
   assert.throws(() => eventsOf(fileOf(metadata, 'VALKEY080')), /while it was importing slots/);
 });
 
 test('an RDB file is recognized by its first six bytes', () => {
-  const starts = ['REDIS0', 'VALKEY', 'REDIS ', '{"key"'].map((start) => startsAsRdb(Buffer.from(start)));
+  const starts = ['REDIS0', 'VALKEY', 'REDIS ', '{"key"'].map((start) => hasRdbMagic(Buffer.from(start)));
   assert.deepEqual(starts, [true, true, false, false]);
 });
 
@@ -119,11 +119,11 @@ test('module data is skipped and reported with its type name', () => {
   const id = '81 45e25238df912c03';
   const data = `01 05  02 4100  03 00000000  04 0000000000000000  05 'text'  00`;
   const events = eventsOf(fileOf(`f7 ${id} 02 02 ${data}   07 'doc' ${id} ${data}   00 'next' 'v'`), 1);
-  assert.deepEqual(lossesIn(events), [
+  assert.deepEqual(describeSkippedData(events), [
     'omitted -: global data of the module type ReJSON-RL',
     'skipped doc: a value of the module type ReJSON-RL',
   ]);
-  assert.deepEqual([...contentsIn(events).keys()], ['next']);
+  assert.deepEqual([...keyContentsOf(events).keys()], ['next']);
 });
 
 test('a key with an oversized string is skipped and reported', () => {
@@ -135,10 +135,10 @@ test('a key with an oversized string is skipped and reported', () => {
     const events = eventsOf(file, chunkBytes, { maxStringBytes: 16 });
     const sizes = Object.entries({ a: 17, b: 17, c: 20, d: 17 });
     assert.deepEqual(
-      lossesIn(events),
+      describeSkippedData(events),
       sizes.map(([name, size]) => `skipped ${name}: a string of ${size} bytes`),
     );
-    assert.deepEqual([...contentsIn(events).keys()], ['e']);
+    assert.deepEqual([...keyContentsOf(events).keys()], ['e']);
     assert.ok(!events.some(({ kind }) => kind === 'elements'));
   }
 });

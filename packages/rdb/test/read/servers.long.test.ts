@@ -5,23 +5,27 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { latin1Text } from '@torc/base/bytes';
 import {
-  contentsOf,
-  run,
+  readDatabaseContents,
+  runCommand,
   type StreamContents,
   writeEveryType,
   writeFieldExpiries,
 } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { fuzz } from './fuzzing.ts';
-import { contentsIn, eventsOf, lossesIn } from './reading.ts';
+import { keyContentsOf, eventsOf, describeSkippedData } from './read-events.ts';
 
-const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 const LIBRARY = "#!lua name=sample\nredis.register_function('one', function() return 1 end)";
 
 /** `types` are the type numbers that the sample data must cover. */
 const SERVERS = [
-  { ...newerServer('redis-server', '6.2', 'TORC_REDIS_6'), version: 9, types: [0, 2, 4, 5, 11, 12, 13, 14, 15] },
+  {
+    ...findReferenceServer('redis-server', '6.2', 'TORC_REDIS_6'),
+    version: 9,
+    types: [0, 2, 4, 5, 11, 12, 13, 14, 15],
+  },
   {
     name: 'redis-server 7.0',
     program: 'redis-server',
@@ -31,14 +35,14 @@ const SERVERS = [
   },
   { ...REDIS_8, version: 14, types: [0, 2, 4, 5, 11, 16, 17, 18, 20, 24, 25, 27] },
   {
-    ...newerServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+    ...findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
     version: 80,
     types: [0, 2, 4, 5, 11, 16, 17, 18, 20, 21, 22],
   },
 ];
 
 async function save(redis: RedisProcess, client: RawClient): Promise<Buffer> {
-  await run(client, 'SAVE');
+  await runCommand(client, 'SAVE');
   return readFile(join(redis.folder, 'dump.rdb'));
 }
 
@@ -49,15 +53,15 @@ for (const { name, program, missing, version, types } of SERVERS) {
     const expected = [];
     const typesSeen = new Set<number>();
     for (const db of [0, 9]) {
-      await run(client, 'SELECT', db);
+      await runCommand(client, 'SELECT', db);
       await writeEveryType(client);
       if (db === 9 && version >= 12) await writeFieldExpiries(client);
-      const contents = await contentsOf(client);
+      const contents = await readDatabaseContents(client);
       expected.push(contents);
-      for (const key of contents.keys()) typesSeen.add(((await run(client, 'DUMP', key)) as Buffer).readUInt8());
+      for (const key of contents.keys()) typesSeen.add(((await runCommand(client, 'DUMP', key)) as Buffer).readUInt8());
     }
     assert.deepEqual(typesSeen, new Set(types));
-    if (version >= 10) await run(client, 'FUNCTION', 'LOAD', LIBRARY);
+    if (version >= 10) await runCommand(client, 'FUNCTION', 'LOAD', LIBRARY);
 
     // The eviction policies add the idle time or the frequency of each key.
     for (const [setting, value, chunkBytes] of [
@@ -65,18 +69,18 @@ for (const { name, program, missing, version, types } of SERVERS) {
       ['maxmemory-policy', 'allkeys-lfu', 61],
       ['rdbcompression', 'no', 4099],
     ] as const) {
-      await run(client, 'CONFIG', 'SET', setting, value);
+      await runCommand(client, 'CONFIG', 'SET', setting, value);
       const events = eventsOf(await save(redis, client), chunkBytes);
       assert.deepEqual(events[0], { kind: 'header', dialect: version === 80 ? 'valkey' : 'redis', version });
-      assert.deepEqual([contentsIn(events, 0), contentsIn(events, 9)], expected);
+      assert.deepEqual([keyContentsOf(events, 0), keyContentsOf(events, 9)], expected);
       const libraries = events.flatMap((event) => (event.kind === 'library' ? [latin1Text(event.code)] : []));
       assert.deepEqual(libraries, version >= 10 ? [LIBRARY] : []);
-      assert.deepEqual(lossesIn(events), []);
+      assert.deepEqual(describeSkippedData(events), []);
     }
 
-    await run(client, 'FLUSHALL');
-    await run(client, 'CONFIG', 'SET', 'rdbcompression', 'yes');
-    for (const line of SMALL_SAMPLE) await run(client, ...line.split(' '));
+    await runCommand(client, 'FLUSHALL');
+    await runCommand(client, 'CONFIG', 'SET', 'rdbcompression', 'yes');
+    for (const line of SMALL_SAMPLE) await runCommand(client, ...line.split(' '));
     assert.ok(fuzz(await save(redis, client), version * 10_000, 1000) > 300);
   });
 }
@@ -105,15 +109,15 @@ test('reports unsupported Redis 8.8 data, and keeps XNACK entries pending', { sk
     'ARINSERT array next',
     'VADD vectors VALUES 2 0.5 1 point',
   ]) {
-    await run(client, ...line.split(' '));
+    await runCommand(client, ...line.split(' '));
   }
   const events = eventsOf(await save(redis, client));
-  assert.deepEqual(lossesIn(events).sort(), [
+  assert.deepEqual(describeSkippedData(events).sort(), [
     'omitted once: the IDs by which XADD IDMP detects duplicates',
     'skipped array: an array',
     'skipped vectors: a value of the module type vectorset',
   ]);
-  const contents = contentsIn(events);
+  const contents = keyContentsOf(events);
   assert.deepEqual([...contents.keys()].sort(), ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'once']);
   const consumers = (contents.get('g')?.value as StreamContents | undefined)?.groups.get('workers')?.consumers ?? [];
   const owners = [...consumers].map(([name, { pending }]) => `${name}: ${pending.map(([id]) => id).join()}`);

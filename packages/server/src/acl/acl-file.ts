@@ -5,8 +5,8 @@ import { statSync } from 'node:fs';
 import { printableText } from '@torc/base/bytes';
 import { type Catalog, lowerCase } from '@torc/commands/acl/catalog';
 import { NEW_USER, type User } from '@torc/commands/acl/user';
-import { decodedText } from '../process/decoded-text.ts';
-import { codeOf, orElse } from '../process/error-code.ts';
+import { decodeTextFile } from '../process/decode-text-file.ts';
+import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
 import { PRIVATE_MODE } from '../process/file-access.ts';
 import { replaceFile } from '../process/replace-file.ts';
 import { readTextFile, TextFileError } from '../process/text-file.ts';
@@ -14,7 +14,7 @@ import { applyRules, isUserName, RuleError } from './rules.ts';
 
 /** Maximum size of an ACL file. Published in `docs/reference/limits.md`. */
 const MAX_BYTES = 4 * 1024 * 1024;
-const MAX_PROBLEMS_TOLD = 5;
+const MAX_PROBLEMS_SHOWN = 5;
 
 /** An error for an invalid ACL file or a rejected change to the ACL users. Its message suggests a fix. */
 export class UsersError extends Error {
@@ -24,7 +24,7 @@ export class UsersError extends Error {
 /** Throws a `UsersError` that lists the invalid lines. */
 export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string, User> {
   // Require a regular file. It is read more than once, and a pipe would be empty the second time.
-  if (orElse(false, () => !statSync(path).isFile()))
+  if (fallbackOnSystemError(false, () => !statSync(path).isFile()))
     throw new UsersError(`${path}: an ACL file must be a regular file`);
   try {
     return parseAclFile(readTextFile(path, MAX_BYTES), path, catalog);
@@ -35,7 +35,7 @@ export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string,
 }
 
 export function parseAclFile(bytes: Buffer, path: string, catalog: Catalog): ReadonlyMap<string, User> {
-  const decoded = decodedText(bytes);
+  const decoded = decodeTextFile(bytes);
   // Redis writes key patterns as raw bytes, so invalid UTF-8 is preserved.
   const text = (decoded.includes('\uFFFD') ? bytes : Buffer.from(decoded)).toString('latin1');
   const users = new Map<string, User>();
@@ -47,27 +47,27 @@ export function parseAclFile(bytes: Buffer, path: string, catalog: Catalog): Rea
     if (problem !== undefined) problems.push(`${path}, line ${index + 1}: ${problem}`);
   }
   if (problems.length === 0) return users;
-  const more = problems.length > MAX_PROBLEMS_TOLD ? [`${problems.length - MAX_PROBLEMS_TOLD} more lines`] : [];
-  throw new UsersError([...problems.slice(0, MAX_PROBLEMS_TOLD), ...more].join('; '));
+  const more = problems.length > MAX_PROBLEMS_SHOWN ? [`${problems.length - MAX_PROBLEMS_SHOWN} more lines`] : [];
+  throw new UsersError([...problems.slice(0, MAX_PROBLEMS_SHOWN), ...more].join('; '));
 }
 
 /** Returns an error message if the line is invalid. */
 function addUser(users: Map<string, User>, words: readonly string[], catalog: Catalog): string | undefined {
   const [keyword = '', name = '', ...rules] = words;
   if (lowerCase(keyword) !== 'user' || !isUserName(name)) return 'expected "user" followed by a name';
-  if (users.has(name)) return `duplicate user ${shown(name)}`;
+  if (users.has(name)) return `duplicate user ${escapeByteString(name)}`;
   try {
     users.set(name, applyRules(NEW_USER, rules, { catalog, keepsUnknown: true }));
     return undefined;
   } catch (error) {
     if (!(error instanceof RuleError)) throw error;
     // Identify the rule by position: a password that contains a space splits into words that must not be shown.
-    return `rule ${rules.indexOf(error.rule.split(' ')[0] as string) + 1} of ${shown(name)}: ${error.message}`;
+    return `rule ${rules.indexOf(error.rule.split(' ')[0] as string) + 1} of ${escapeByteString(name)}: ${error.message}`;
   }
 }
 
 /** Escapes a byte string as printable ASCII. */
-export function shown(text: string): string {
+export function escapeByteString(text: string): string {
   return printableText(Buffer.from(text, 'latin1'));
 }
 
@@ -76,7 +76,7 @@ export async function writeAclFile(path: string, lines: readonly string[]): Prom
   try {
     await replaceFile(path, Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), PRIVATE_MODE);
   } catch (error) {
-    if (!(error instanceof Error) || codeOf(error) === '') throw error;
+    if (!(error instanceof Error) || errorCodeOf(error) === '') throw error;
     throw new UsersError(
       `${path} cannot be written: ${error.message}. The users are still stored in the data directory`,
     );

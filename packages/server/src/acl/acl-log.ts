@@ -2,7 +2,7 @@
 
 export type DenialReason = 'auth' | 'command' | 'key' | 'channel' | 'database';
 
-export interface Denied {
+export interface AccessDenial {
   readonly reason: DenialReason;
   readonly context: 'toplevel' | 'multi' | 'lua';
   /** The command, key, channel or database to which access was denied, as a byte string. */
@@ -12,7 +12,7 @@ export interface Denied {
   readonly clientInfo: string;
 }
 
-export interface AclLogEntry extends Denied {
+export interface AclLogEntry extends AccessDenial {
   readonly count: number;
   /** The monotonic time at which this denial last occurred. */
   readonly atMs: number;
@@ -20,10 +20,10 @@ export interface AclLogEntry extends Denied {
 
 /** Maximum number of ACL LOG entries. Published in `docs/reference/limits.md`. */
 export const MAX_ACL_LOG_ENTRIES = 10_000;
-const SAME_WITHIN_MS = 60_000;
+const MERGE_WINDOW_MS = 60_000;
 
 /** A new ACL LOG entry is compared with this many recent entries, to find one that it repeats. */
-const COMPARED = 10;
+const MERGE_LOOKBACK = 10;
 
 export class AclLog {
   /** Totals since the start. ACL LOG RESET does not clear them. */
@@ -35,11 +35,11 @@ export class AclLog {
     return this.#entries;
   }
 
-  add(denied: Denied, atMs: number): void {
+  add(denied: AccessDenial, atMs: number): void {
     this.totals[denied.reason] += 1;
     const at = this.#entries
-      .slice(0, COMPARED)
-      .findIndex((entry) => isSame(entry, denied) && atMs - entry.atMs <= SAME_WITHIN_MS);
+      .slice(0, MERGE_LOOKBACK)
+      .findIndex((entry) => isSame(entry, denied) && atMs - entry.atMs <= MERGE_WINDOW_MS);
     const [earlier] = at < 0 ? [] : this.#entries.splice(at, 1);
     this.#entries.unshift({ ...denied, count: (earlier?.count ?? 0) + 1, atMs });
     this.#entries.length = Math.min(this.#entries.length, this.maxLength);
@@ -50,6 +50,6 @@ export class AclLog {
   }
 }
 
-function isSame(a: Denied, b: Denied): boolean {
+function isSame(a: AccessDenial, b: AccessDenial): boolean {
   return a.reason === b.reason && a.context === b.context && a.object === b.object && a.username === b.username;
 }

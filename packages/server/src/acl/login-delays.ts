@@ -16,7 +16,7 @@ export class LoginDelays {
   readonly #failures = new Map<string, { readonly delayMs: number; readonly atMs: number }>();
 
   /** Records a failed login from `address`, and returns how many ms to delay the reply. */
-  failed(address: string, nowMs: number): number {
+  recordFailure(address: string, nowMs: number): number {
     const last = this.#failures.get(address);
     const isRecent = last !== undefined && nowMs - last.atMs < FORGET_MS;
     const delayMs = isRecent ? Math.min(last.delayMs * 2, MAX_DELAY_MS) : FIRST_DELAY_MS;

@@ -4,9 +4,9 @@
  * Rules must round-trip: applying `userRules(user)`, split at spaces, to a new user gives the same user. The ACL file
  * and the users document depend on this, so a word that would not round-trip is rejected.
  */
-import { type Catalog, CATEGORIES, containerOf, lowerCase } from '@torc/commands/acl/catalog';
+import { type Catalog, CATEGORIES, parentCommandOf, lowerCase } from '@torc/commands/acl/catalog';
 import { ALL_KEYS, NEW_USER, NO_RIGHTS, READ, type Selector, type User, WRITE } from '@torc/commands/acl/user';
-import { hashOf } from './passwords.ts';
+import { hashPassword } from './passwords.ts';
 
 const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';
@@ -31,9 +31,9 @@ export class RuleError extends Error {
   }
 }
 
-export const UNMATCHED = 'Unmatched parenthesis in acl selector';
+export const UNMATCHED_PARENTHESIS = 'Unmatched parenthesis in acl selector';
 
-export interface Vocabulary {
+export interface RuleContext {
   readonly catalog: Catalog;
   /**
    * Whether to accept command and category names that neither Torc nor Redis 7.0 has. ACL files may come from newer
@@ -50,8 +50,8 @@ export function isUserName(name: string): boolean {
  * Returns the user that results from applying ACL rules to `user`. A selector (rules in parentheses) may span several
  * of the `words`. Throws a `RuleError` for an invalid rule.
  */
-export function applyRules(user: User, words: readonly string[], vocabulary: Vocabulary): User {
-  return joinSelectors(words).reduce((before, rule) => applyRule(before, rule, vocabulary), user);
+export function applyRules(user: User, words: readonly string[], context: RuleContext): User {
+  return joinSelectors(words).reduce((before, rule) => applyRule(before, rule, context), user);
 }
 
 /** The user's rules that name a command or category that Torc does not have. */
@@ -59,7 +59,7 @@ export function rulesWithoutEffect({ root, selectors }: User, { commands }: Cata
   const categories = new Set(['all', ...[...commands.values()].flatMap((entry) => entry.categories)]);
   const hasEffect = (target: string): boolean => {
     if (target.startsWith('@')) return categories.has(target.slice(1));
-    return commands.has(target) || commands.get(containerOf(target))?.isContainer === false;
+    return commands.has(target) || commands.get(parentCommandOf(target))?.isContainer === false;
   };
   const rules = [root, ...selectors].flatMap((selector) => selector.commands);
   return [...new Set(rules.filter((rule) => !hasEffect(rule.slice(1))))];
@@ -71,13 +71,13 @@ function joinSelectors(words: readonly string[]): string[] {
     const first = at;
     const opening = words[first] as string;
     while (opening.startsWith('(') && words[at]?.endsWith(')') === false) at += 1;
-    if (at === words.length) throw new RuleError(opening, UNMATCHED);
+    if (at === words.length) throw new RuleError(opening, UNMATCHED_PARENTHESIS);
     rules.push(words.slice(first, at + 1).join(' '));
   }
   return rules;
 }
 
-function applyRule(user: User, rule: string, vocabulary: Vocabulary): User {
+function applyRule(user: User, rule: string, context: RuleContext): User {
   const word = lowerCase(rule);
   if (word === '') return user;
   if (word === 'on' || word === 'off') return { ...user, isOn: word === 'on' };
@@ -86,25 +86,27 @@ function applyRule(user: User, rule: string, vocabulary: Vocabulary): User {
   if (word === 'clearselectors') return { ...user, selectors: [] };
   if (word === 'reset') return { ...NEW_USER, sanitize: 'sanitize-payload' };
   if (/^[><#!]/.test(rule)) return applyPassword(user, rule);
-  if (rule.startsWith('(')) return { ...user, selectors: [...user.selectors, parseSelector(rule, vocabulary)] };
-  return { ...user, root: applyRight(user.root, rule, vocabulary) };
+  if (rule.startsWith('(')) return { ...user, selectors: [...user.selectors, parseSelector(rule, context)] };
+  return { ...user, root: applySelectorRule(user.root, rule, context) };
 }
 
 function applyPassword(user: User, rule: string): User {
   const isHash = /^[#!]/.test(rule);
   if (isHash && !/^.[\da-f]{64}$/.test(rule)) throw new RuleError(rule, BAD_HASH);
-  const hash = isHash ? rule.slice(1) : hashOf(Buffer.from(rule.slice(1), 'latin1'));
+  const hash = isHash ? rule.slice(1) : hashPassword(Buffer.from(rule.slice(1), 'latin1'));
   if (/^[>#]/.test(rule)) return { ...user, isNopass: false, hashes: [...new Set([...user.hashes, hash])] };
   if (!user.hashes.includes(hash)) throw new RuleError(rule, NO_SUCH_PASSWORD);
   return { ...user, hashes: user.hashes.filter((other) => other !== hash) };
 }
 
-function parseSelector(rule: string, vocabulary: Vocabulary): Selector {
+function parseSelector(rule: string, context: RuleContext): Selector {
   const words = rule.slice(1, -1).split(' ');
   // Reject an inner word that ends with `)`: written to an ACL file, it would end the selector early.
   if (words.some((word) => word.endsWith(')'))) throw new RuleError(rule, SYNTAX);
   try {
-    return words.filter((word) => word !== '').reduce((made, word) => applyRight(made, word, vocabulary), NO_RIGHTS);
+    return words
+      .filter((word) => word !== '')
+      .reduce((made, word) => applySelectorRule(made, word, context), NO_RIGHTS);
   } catch (error) {
     if (!(error instanceof RuleError)) throw error;
     throw new RuleError(rule, error.message);
@@ -118,7 +120,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['nocommands', '-@all'],
 ]);
 
-function applyRight(selector: Selector, given: string, vocabulary: Vocabulary): Selector {
+function applySelectorRule(selector: Selector, given: string, context: RuleContext): Selector {
   const word = lowerCase(given);
   const rule = ALIASES.get(word) ?? given;
   if (BLANK.test(rule)) throw new RuleError(rule, SYNTAX);
@@ -130,13 +132,13 @@ function applyRight(selector: Selector, given: string, vocabulary: Vocabulary): 
   }
   if (/^[~%]/.test(rule)) return { ...selector, keys: withKeys(selector, rule) };
   if (rule.startsWith('&')) return { ...selector, channels: withChannel(selector, rule) };
-  if (/^[+-]/.test(rule)) return { ...selector, commands: withCommand(selector, rule, vocabulary) };
+  if (/^[+-]/.test(rule)) return { ...selector, commands: withCommand(selector, rule, context) };
   throw new RuleError(rule, SYNTAX);
 }
 
 function withKeys({ keys }: Selector, rule: string): Selector['keys'] {
   if (rule === '~*') return [ALL_KEYS];
-  if (keys.includes(ALL_KEYS)) throw new RuleError(rule, afterAll('allkeys', 'resetkeys', 'patterns'));
+  if (keys.includes(ALL_KEYS)) throw new RuleError(rule, afterWildcardError('allkeys', 'resetkeys', 'patterns'));
   const [, letters = 'rw', pattern] = /^(?:%([rw]+))?~(.*)$/is.exec(rule) ?? [];
   if (pattern === undefined) throw new RuleError(rule, SYNTAX);
   const known = keys.find((key) => key.pattern === pattern);
@@ -148,33 +150,33 @@ function withKeys({ keys }: Selector, rule: string): Selector['keys'] {
 
 function withChannel({ channels }: Selector, rule: string): Selector['channels'] {
   if (rule === '&*') return ['*'];
-  if (channels.includes('*')) throw new RuleError(rule, afterAll('allchannels', 'resetchannels', 'channels'));
+  if (channels.includes('*')) throw new RuleError(rule, afterWildcardError('allchannels', 'resetchannels', 'channels'));
   return [...new Set([...channels, rule.slice(1)])];
 }
 
-function afterAll(flag: string, reset: string, things: string): string {
+function afterWildcardError(flag: string, reset: string, things: string): string {
   return `Adding a pattern after the * pattern (or the '${flag}' flag) is not valid and does not have any effect. Try '${reset}' to start with an empty list of ${things}`;
 }
 
 /** Drops earlier rules that the new one completely overrides, so the list does not grow with repeated changes. */
-function withCommand({ commands }: Selector, given: string, vocabulary: Vocabulary): Selector['commands'] {
+function withCommand({ commands }: Selector, given: string, context: RuleContext): Selector['commands'] {
   const rule = lowerCase(given);
   const target = rule.slice(1);
   if (target === '@all') return [rule];
-  const problem = problemOf(rule, vocabulary);
+  const problem = problemOf(rule, context);
   if (problem !== undefined) throw new RuleError(given, problem);
   const kept = commands.filter((other) => other.slice(1) !== target && !other.startsWith(`${target}|`, 1));
   return [...kept, rule];
 }
 
-function problemOf(rule: string, { catalog, keepsUnknown }: Vocabulary): string | undefined {
+function problemOf(rule: string, { catalog, keepsUnknown }: RuleContext): string | undefined {
   const target = rule.slice(1);
   const unknown = keepsUnknown && /^@?[\w.|-]+$/.test(target) ? undefined : UNKNOWN;
   if (target.startsWith('@')) return CATEGORIES.includes(target.slice(1)) ? undefined : unknown;
   if (catalog.commands.has(target) || catalog.lacks(target)) return undefined;
   const bar = target.lastIndexOf('|');
   const parent = bar < 0 ? undefined : catalog.commands.get(target.slice(0, bar));
-  if (parent === undefined) return catalog.lacks(containerOf(target)) ? undefined : unknown;
+  if (parent === undefined) return catalog.lacks(parentCommandOf(target)) ? undefined : unknown;
   if (rule.startsWith('-')) return parent.isContainer ? unknown : UNKNOWN;
   if (parent.name.includes('|')) return 'Allowing first-arg of a subcommand is not supported';
   if (target.endsWith('|')) return SYNTAX;

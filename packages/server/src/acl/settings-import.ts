@@ -9,11 +9,11 @@
  * 4. A node with `requirepass` never starts with a `default` user that needs no password.
  */
 import { DEFAULT_USER, type User, userRules, withOnlyPassword } from '@torc/commands/acl/user';
-import { hashOf } from './passwords.ts';
-import { FIRST_STAMP, nextStamp, withChanges } from './users-document.ts';
-import type { Imported, StoredUsers } from './users-file.ts';
+import { hashPassword } from './passwords.ts';
+import { FIRST_STAMP, nextStamp, withUserChanges } from './users-document.ts';
+import type { ImportDigests, StoredUsers } from './users-file.ts';
 
-export interface SettingsUsers {
+export interface ConfiguredUsers {
   /** The users of the ACL file, if one is set. */
   readonly file: ReadonlyMap<string, User> | undefined;
   /** The hash of the password of `default`, if one is set. */
@@ -26,13 +26,13 @@ export const NO_USERS: StoredUsers = { document: new Map(), imported: { file: ne
  * Applies changes in the configured ACL file and `requirepass` to the stored users, and returns the result. Returns
  * `stored` itself if those settings have not changed. `defaultUser` is the user named `default` in `stored`.
  */
-export function importSettings(
+export function importConfiguredUsers(
   stored: StoredUsers,
-  settings: SettingsUsers,
+  settings: ConfiguredUsers,
   { defaultUser, wallMs }: { readonly defaultUser: User; readonly wallMs: number },
 ): StoredUsers {
   const { document, imported: before } = stored;
-  const imported = importedOf(settings, before);
+  const imported = importDigestsOf(settings, before);
   const users = new Map<string, User | undefined>();
   for (const [name, user] of settings.file ?? []) {
     if (imported.file.get(name) !== before.file.get(name)) users.set(name, user);
@@ -48,10 +48,10 @@ export function importSettings(
     .map(([name, user]) => [name, user && userRules(user)] as const)
     .filter(([name, rules]) => rules !== document.get(name)?.rules);
   const stamp = document.size === 0 ? FIRST_STAMP : nextStamp(document, wallMs);
-  return { document: withChanges(document, new Map(changes), stamp), imported };
+  return { document: withUserChanges(document, new Map(changes), stamp), imported };
 }
 
-export function importedOf({ file, requirepass }: SettingsUsers, before: Imported): Imported {
+export function importDigestsOf({ file, requirepass }: ConfiguredUsers, before: ImportDigests): ImportDigests {
   return {
     file: file === undefined ? before.file : new Map([...file].map(([name, user]) => [name, digest(userRules(user))])),
     requirepass: requirepass === undefined ? before.requirepass : digest(requirepass),
@@ -59,5 +59,5 @@ export function importedOf({ file, requirepass }: SettingsUsers, before: Importe
 }
 
 function digest(text: string): string {
-  return hashOf(Buffer.from(text, 'latin1')).slice(0, 32);
+  return hashPassword(Buffer.from(text, 'latin1')).slice(0, 32);
 }

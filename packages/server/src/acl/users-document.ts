@@ -1,7 +1,8 @@
 /**
  * The users of a ring, as one small document that nodes exchange and merge. See `docs/internals/formats/users.md`.
  *
- * 1. `merge` is commutative, associative and idempotent, so nodes that received the same changes in any order agree.
+ * 1. `mergeUsers` is commutative, associative and idempotent, so nodes that received the same changes in any order
+ *    agree.
  * 2. For each user name, the whole entry with the highest timestamp wins. In a tie a deletion wins, then the entry
  *    whose rule text sorts last.
  * 3. A deleted user stays as a tombstone, so a node that was down does not restore the user.
@@ -37,7 +38,7 @@ const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ 
  * Merges two sets of ACL users, keeping the newer entry for each user name. Returns `own` itself if `other` has nothing
  * newer.
  */
-export function merge(own: UsersDocument, other: UsersDocument): UsersDocument {
+export function mergeUsers(own: UsersDocument, other: UsersDocument): UsersDocument {
   const newer = [...other].filter(([name, entry]) => wins(entry, own.get(name)));
   return newer.length === 0 ? own : new Map([...own, ...newer]);
 }
@@ -54,7 +55,7 @@ export function nextStamp(document: UsersDocument, wallMs: number): number {
   return stamp;
 }
 
-export function withChanges(document: UsersDocument, changes: UserChanges, stamp: number): UsersDocument {
+export function withUserChanges(document: UsersDocument, changes: UserChanges, stamp: number): UsersDocument {
   return new Map([...document, ...[...changes].map(([name, rules]) => [name, { stamp, rules }] as const)]);
 }
 

@@ -13,7 +13,7 @@ import {
   canLogIn,
   DEFAULT_USER,
   NEW_USER,
-  OPEN_USER,
+  INITIAL_DEFAULT_USER,
   type User,
   userRules,
   withOnlyPassword,
@@ -22,9 +22,16 @@ import type { DocumentExchange } from '@torc/node/membership/document-exchange';
 import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
 import { acceptsPassword } from './passwords.ts';
 import { applyRules, RuleError } from './rules.ts';
-import { importedOf, importSettings, NO_USERS, type SettingsUsers } from './settings-import.ts';
-import { documentText, merge, nextStamp, parseDocument, type UsersDocument, withChanges } from './users-document.ts';
-import type { Imported, StoredUsers } from './users-file.ts';
+import { importDigestsOf, importConfiguredUsers, NO_USERS, type ConfiguredUsers } from './settings-import.ts';
+import {
+  documentText,
+  mergeUsers,
+  nextStamp,
+  parseDocument,
+  type UsersDocument,
+  withUserChanges,
+} from './users-document.ts';
+import type { ImportDigests, StoredUsers } from './users-file.ts';
 
 /**
  * Maximum size of the serialized users, including tombstones of deleted users. Published in `docs/reference/limits.md`.
@@ -66,7 +73,7 @@ export class Users {
   #stored: StoredUsers = NO_USERS;
   #durable: StoredUsers;
   #bytes: Uint8Array = bytesOf(NO_USERS.document);
-  #last: Promise<unknown> = Promise.resolve();
+  #lastOperation: Promise<unknown> = Promise.resolve();
 
   /**
    * Combines the stored users with those configured in the node's settings, without writing to disk. Throws a
@@ -74,12 +81,12 @@ export class Users {
    */
   constructor(parts: UsersParts) {
     this.#parts = parts;
-    this.#setAccount(DEFAULT_USER, OPEN_USER);
+    this.#setAccount(DEFAULT_USER, INITIAL_DEFAULT_USER);
     this.#durable = parts.stored ?? NO_USERS;
-    this.#adopt(this.#durable);
+    this.#updateAccounts(this.#durable);
     const now = { defaultUser: this.default.user, wallMs: parts.wallMs() };
     const hadLogin = this.#durable.document.size > 0 && this.#hasLogin;
-    this.#adopt(importSettings(this.#stored, this.#settings(), now));
+    this.#updateAccounts(importConfiguredUsers(this.#stored, this.#settings(), now));
     if (hadLogin && !this.#hasLogin && parts.aclFile !== undefined) {
       throw new UsersError(
         `${parts.aclFile} would leave no user who can log in: add one, or start without --aclfile to keep the stored users`,
@@ -105,12 +112,12 @@ export class Users {
   }
 
   /** The enabled users that need no password. */
-  get openUsers(): readonly string[] {
+  get passwordlessUsers(): readonly string[] {
     return this.accounts.filter(({ user }) => user.isOn && user.isNopass).map(({ name }) => name);
   }
 
   get needsPassword(): boolean {
-    return this.openUsers.length === 0;
+    return this.passwordlessUsers.length === 0;
   }
 
   /** Whether `default` is the only user, and needs no password. */
@@ -153,7 +160,7 @@ export class Users {
 
   /** Writes the current ACL users to disk, and resolves when they are durable. */
   persist(): Promise<void> {
-    return this.#inTurn(() => this.#write(this.#stored));
+    return this.#runExclusive(() => this.#write(this.#stored));
   }
 
   /**
@@ -161,10 +168,10 @@ export class Users {
    * nothing has changed. The same holds for `deleteUsers` and `load`.
    */
   async setUser(name: string, rules: readonly string[]): Promise<readonly string[]> {
-    const vocabulary = { catalog: this.#parts.catalog, keepsUnknown: false };
+    const context = { catalog: this.#parts.catalog, keepsUnknown: false };
     if (rules.reduce((sum, { length }) => sum + length + 1, 0) > MAX_USER_BYTES) throw tooLong();
     return this.#change(() => ({
-      edits: new Map([[name, applyRules(this.find(name)?.user ?? NEW_USER, rules, vocabulary)]]),
+      edits: new Map([[name, applyRules(this.find(name)?.user ?? NEW_USER, rules, context)]]),
     }));
   }
 
@@ -193,17 +200,17 @@ export class Users {
           `${path} would leave no administrator: it needs a user who can log in and run ACL LOAD or ACL SETUSER. The users are unchanged`,
         );
       }
-      return { edits, imported: importedOf(settings, this.#stored.imported) };
+      return { edits, imported: importDigestsOf(settings, this.#stored.imported) };
     });
   }
 
   /** Writes the users into this node's ACL file. */
   save(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#runExclusive(async () => {
       await writeAclFile(this.#requireFile(), this.lines);
       const file = new Map(this.accounts.map(({ name, user }) => [name, user]));
       const { document, imported } = this.#stored;
-      this.#stored = { document, imported: importedOf({ file, requirepass: undefined }, imported) };
+      this.#stored = { document, imported: importDigestsOf({ file, requirepass: undefined }, imported) };
       await this.#write(this.#stored);
     });
   }
@@ -213,16 +220,17 @@ export class Users {
    * Rejects with a `CodecError` or a `DiskError`.
    */
   merge(bytes: Uint8Array): Promise<void> {
-    return this.#inTurn(() => {
-      const document = merge(this.#stored.document, parseDocument(Buffer.from(bytes).toString('latin1')));
-      if (document !== this.#stored.document) this.#tell(this.#adopt({ ...this.#stored, document }), 'peer');
+    return this.#runExclusive(() => {
+      const document = mergeUsers(this.#stored.document, parseDocument(Buffer.from(bytes).toString('latin1')));
+      if (document !== this.#stored.document)
+        this.#notifyWatchers(this.#updateAccounts({ ...this.#stored, document }), 'peer');
       return this.#write(this.#stored);
     });
   }
 
   /** Resolves when no write is in progress. */
   async idle(): Promise<void> {
-    await this.#last;
+    await this.#lastOperation;
   }
 
   get #hasLogin(): boolean {
@@ -234,13 +242,13 @@ export class Users {
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
-  async #change(plan: () => { readonly edits: Edits; readonly imported?: Imported }): Promise<readonly string[]> {
-    const names = await this.#inTurn(async () => {
+  async #change(plan: () => { readonly edits: Edits; readonly imported?: ImportDigests }): Promise<readonly string[]> {
+    const names = await this.#runExclusive(async () => {
       const { edits, imported = this.#stored.imported } = plan();
       if (edits.size === 0) return [];
-      const stored = { document: this.#edited(edits), imported };
+      const stored = { document: this.#withEdits(edits), imported };
       await this.#write(stored);
-      this.#tell(this.#adopt(stored), 'here');
+      this.#notifyWatchers(this.#updateAccounts(stored), 'here');
       return [...edits.keys()];
     });
     await this.#exchange?.spread();
@@ -252,24 +260,24 @@ export class Users {
    * timestamp wins. An edit gets a new timestamp even if it changes nothing on this node, so that it overrides earlier
    * edits that this node has not received yet.
    */
-  #edited(edits: Edits): UsersDocument {
+  #withEdits(edits: Edits): UsersDocument {
     const { document } = this.#stored;
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
-    const edited = withChanges(document, changes, nextStamp(document, this.#parts.wallMs()));
+    const edited = withUserChanges(document, changes, nextStamp(document, this.#parts.wallMs()));
     if (documentText(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.#bytes.length)) return edited;
     throw new UsersError(
       `the rules of all users together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some users`,
     );
   }
 
-  #tell(...change: Parameters<Watcher>): void {
+  #notifyWatchers(...change: Parameters<Watcher>): void {
     for (const watcher of this.#watchers) watcher(...change);
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(work);
-    this.#last = Promise.allSettled([done]);
+  #runExclusive<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#lastOperation.then(work);
+    this.#lastOperation = Promise.allSettled([done]);
     return done;
   }
 
@@ -279,12 +287,12 @@ export class Users {
   }
 
   /** Updates the in-memory accounts to match `stored`, and returns the names of the users whose rules changed. */
-  #adopt(stored: StoredUsers): string[] {
+  #updateAccounts(stored: StoredUsers): string[] {
     const { document } = stored;
     const changed = [...document].filter(([name, { rules }]) => rules !== this.#stored.document.get(name)?.rules);
     for (const [name, { rules }] of changed) {
       if (rules === undefined && name !== DEFAULT_USER) this.#accounts.delete(name);
-      else this.#setAccount(name, this.#parsed(rules ?? ''));
+      else this.#setAccount(name, this.#parseRules(rules ?? ''));
     }
     if (document !== this.#stored.document) this.#bytes = bytesOf(document);
     this.#stored = stored;
@@ -295,7 +303,7 @@ export class Users {
    * Parses a user's stored rules. Rules that cannot be parsed, because a newer release wrote them, grant no permissions
    * here but stay stored.
    */
-  #parsed(rules: string): User {
+  #parseRules(rules: string): User {
     try {
       return applyRules(NEW_USER, rules.split(' '), { catalog: this.#parts.catalog, keepsUnknown: true });
     } catch (error) {
@@ -309,7 +317,7 @@ export class Users {
     this.#accounts.set(name, Object.assign(this.#accounts.get(name) ?? account, account));
   }
 
-  #settings(): SettingsUsers {
+  #settings(): ConfiguredUsers {
     const { aclFile, catalog, requirepass } = this.#parts;
     return { file: aclFile === undefined ? undefined : readAclFile(aclFile, catalog), requirepass };
   }

@@ -1,9 +1,9 @@
 /** The JSON reply of TORC.BACKUP PLAN: what a backup must read, and what a restore must know about its target. */
-import type { ConflictRule } from '@torc/base/record/fate';
+import type { ConflictRule } from '@torc/base/record/visibility';
 import { type DatabaseStatus, type Layout, standaloneDatabases } from '@torc/node/admin/database-api';
 import type { TorcNode } from '@torc/node/node';
-import { STATE_STORE_ID } from '@torc/storage/state-names';
-import { type Share, shareOf } from '../backup/share.ts';
+import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
+import { type BackupPartition, backupPartitionOf } from '../backup/backup-partition.ts';
 import type { RingHost } from './ring-host.ts';
 
 export interface PlannedDatabase {
@@ -21,12 +21,12 @@ export interface ClientAddress {
   readonly port: number;
 }
 
-export interface PlannedShare extends Share {
+export interface PlannedPartition extends BackupPartition {
   /** The client address of the partition's leader, if it is known and is another node. */
   readonly leader?: ClientAddress | undefined;
 }
 
-export interface Plan {
+export interface BackupPlan {
   /** Null on a standalone node. */
   readonly clusterId: string | null;
   /** The distinct ids that TORC.BACKUP MARK has given to the members that answered. */
@@ -34,20 +34,28 @@ export interface Plan {
   /** The other members that answered. */
   readonly others: readonly ClientAddress[];
   readonly databases: readonly PlannedDatabase[];
-  readonly shares: readonly PlannedShare[];
+  readonly shares: readonly PlannedPartition[];
   /** The number of undelivered hints, by the name of each member that has any. */
   readonly hints: Readonly<Record<string, number>>;
   /** The members that did not report their hints. */
   readonly unreachable: readonly string[];
 }
 
-export function standalonePlan(node: TorcNode): Plan {
+export function standaloneBackupPlan(node: TorcNode): BackupPlan {
   const databases = standaloneDatabases(node).map((status) => ({ ...plannedDatabase(node, status), layout: null }));
   const storeIds = [node.engine.state(STATE_STORE_ID)].filter((id) => id !== 0);
-  return { clusterId: null, storeIds, others: [], databases, shares: [shareOf(node, 0)], hints: {}, unreachable: [] };
+  return {
+    clusterId: null,
+    storeIds,
+    others: [],
+    databases,
+    shares: [backupPartitionOf(node, 0)],
+    hints: {},
+    unreachable: [],
+  };
 }
 
-export async function ringPlan(node: TorcNode, host: RingHost, isTls: boolean): Promise<Plan> {
+export async function ringBackupPlan(node: TorcNode, host: RingHost, isTls: boolean): Promise<BackupPlan> {
   const { ring } = host;
   const member = node.member as NonNullable<TorcNode['member']>;
   const [statuses, reports] = await Promise.all([ring.databases.list(), member.databases.collect()]);
@@ -59,8 +67,11 @@ export async function ringPlan(node: TorcNode, host: RingHost, isTls: boolean): 
   const answers = [...reports].flatMap(([actor, report]) => (typeof report === 'string' ? [] : [{ ...report, actor }]));
   const hinting = answers.filter(({ hints }) => hints > 0);
   const silent = [...reports].filter(([, report]) => typeof report === 'string');
-  const shares = [...member.leaders.partitions.all()].map(({ partition }): PlannedShare => {
-    return { ...shareOf(node, partition), leader: addressOf(member.router.routes.to(partition) ?? ring.actor) };
+  const shares = [...member.leaders.partitions.all()].map(({ partition }): PlannedPartition => {
+    return {
+      ...backupPartitionOf(node, partition),
+      leader: addressOf(member.router.routes.to(partition) ?? ring.actor),
+    };
   });
   return {
     clusterId: ring.clusterId,

@@ -1,11 +1,16 @@
 /** The interface through which commands use the ring: request routing and member addresses. */
 import { createHash } from 'node:crypto';
-import { KEY_SCOPES, MULTI_OVER_SLOTS, type RingAccess, type RoutingOptions } from '@torc/commands/ring-access';
+import { KEY_SCOPES, CROSS_SLOT_MULTI_MODES, type RingAccess, type RoutingOptions } from '@torc/commands/ring-access';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
-import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/mover';
-import { LEADER_PLACEMENTS, type LeaderPlacement, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/request';
+import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/replica-mover';
+import {
+  LEADER_PLACEMENTS,
+  type LeaderPlacement,
+  NO_MAJORITY_POLICIES,
+  type NoMajorityPolicy,
+} from '@torc/node/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
 import type { ListedMember, MemberAddress } from '../join/peer-list.ts';
 
@@ -13,21 +18,21 @@ import type { ListedMember, MemberAddress } from '../join/peer-list.ts';
  * The ways in which a node can handle a command for a slot of which it has no replica. With `off`, it forwards the
  * command. With `moved`, it replies `MOVED`.
  */
-export const REDIRECTS = ['off', 'moved'] as const;
+export const REDIRECT_MODES = ['off', 'moved'] as const;
 
 export {
   DEFAULT_HINT_POLICY,
   DEFAULT_SPARE_AFTER_MS,
   KEY_SCOPES,
   LEADER_PLACEMENTS,
-  MULTI_OVER_SLOTS,
-  WITHOUT_MAJORITY,
+  CROSS_SLOT_MULTI_MODES,
+  NO_MAJORITY_POLICIES,
 };
 
 /** Operator settings for a ring. */
 export interface RingOptions extends Partial<HintPolicy>, RoutingOptions {
-  readonly redirect?: (typeof REDIRECTS)[number];
-  readonly withoutMajority?: WithoutMajority;
+  readonly redirect?: (typeof REDIRECT_MODES)[number];
+  readonly withoutMajority?: NoMajorityPolicy;
   readonly leaderPlacement?: LeaderPlacement;
   /** How long a member may be down before other nodes (spares) take over its replicas. `Infinity` disables this. */
   readonly spareAfterMs?: number;

@@ -3,7 +3,7 @@ import type { Catalog } from '@torc/commands/acl/catalog';
 import { catalogOf } from '@torc/commands/acl/catalog-of';
 import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { family } from '@torc/commands/table/row';
+import { commandFamily } from '@torc/commands/table/row';
 import { client } from './clients/client.ts';
 import { HELLO_ROWS } from './clients/hello.ts';
 import { cluster, torcSlots } from './cluster/cluster.ts';
@@ -38,8 +38,8 @@ import { acl } from './users/acl.ts';
 
 export const COMMANDS: CommandTable = new CommandTable([
   ...DATA_COMMANDS,
-  ...family('connection', [client, ...HELLO_ROWS]),
-  ...family('server', [
+  ...commandFamily('connection', [client, ...HELLO_ROWS]),
+  ...commandFamily('server', [
     acl,
     command,
     config,
@@ -56,9 +56,9 @@ export const COMMANDS: CommandTable = new CommandTable([
     shutdown,
     slowlog,
   ]),
-  ...family('pubsub', SUBSCRIBE_ROWS),
-  ...family('cluster', [cluster, torcSlots]),
-  ...family('server', [
+  ...commandFamily('pubsub', SUBSCRIBE_ROWS),
+  ...commandFamily('cluster', [cluster, torcSlots]),
+  ...commandFamily('server', [
     torcBackup,
     torcChange,
     torcDc,

@@ -1,41 +1,41 @@
 /** The interface through which administrative commands access the server. */
 import type { Call, CommandServer } from '@torc/commands/call';
 import type { CommandTable } from '@torc/commands/table/command-table';
-import type { Container, Row, Subcommand } from '@torc/commands/table/row';
+import type { ContainerRow, Row, Subcommand } from '@torc/commands/table/row';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
-import type { PageBuilds } from '../backup/page-builds.ts';
-import type { Saves } from '../directory/saves.ts';
+import type { PartialCollections } from '../backup/partial-collections.ts';
+import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
 import type { MemberChanges } from '../join/member-changes.ts';
-import type { Advertised } from '../join/node-address.ts';
-import type { Arrival } from '../net/socket-addresses.ts';
-import type { CertificateDays } from '../tls/expiry.ts';
+import type { AdvertisedAddress } from '../join/node-address.ts';
+import type { LocalEndpoint } from '../net/socket-addresses.ts';
+import type { CertificateDaysLeft } from '../tls/expiry.ts';
 import type { ClientAccess } from './clients/client-access.ts';
 import type { ClientPause } from './clients/client-pause.ts';
-import type { ClientFacts, Clients } from './clients/clients.ts';
+import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Monitors } from './monitor/monitors.ts';
 import type { RingHost } from './ring-host.ts';
 import type { MasterWatch } from './sentinel/master-watch.ts';
 
-export interface Traffic {
+export interface TrafficCounters {
   inputBytes: number;
   outputBytes: number;
 }
 
 /** The buffer memory of all connections, its limit, and the number of connections closed to stay within it. */
-export interface HeldFigures {
+export interface BufferMemoryStats {
   readonly bytes: number;
-  readonly mostBytes: number;
-  readonly cutOff: number;
+  readonly maxBytes: number;
+  readonly evictions: number;
 }
 
 export type AdminCall = Call<ServerInfo>;
 export type AdminRow = Row<ServerInfo>;
-export type AdminContainer = Container<ServerInfo>;
+export type AdminContainer = ContainerRow<ServerInfo>;
 export type AdminSubcommand = Subcommand<ServerInfo>;
 
-export interface ServerInfo extends CommandServer, Clients {
+export interface ServerInfo extends CommandServer, ClientRegistry {
   ringHost: RingHost | undefined;
   readonly table: CommandTable;
   readonly startedWallMs: number;
@@ -44,14 +44,14 @@ export interface ServerInfo extends CommandServer, Clients {
   /** All listen addresses. */
   readonly bind: readonly string[];
   /** The value of `--advertise`. */
-  readonly advertised: Advertised | undefined;
-  arrivalOf(id: number): Arrival;
+  readonly advertised: AdvertisedAddress | undefined;
+  localEndpointOf(id: number): LocalEndpoint;
   /**
    * The port for TLS clients, if any. It equals `port` if that port accepts only TLS and there is no plaintext port.
    */
   readonly tlsPort: number | undefined;
   /** The days left until the node's certificates expire, or `undefined` if the node has no certificate. */
-  certificateDays(): CertificateDays | undefined;
+  certificateDays(): CertificateDaysLeft | undefined;
   /** The number of connections that are waiting for admission or in the TLS handshake. */
   waitingConnections(): number;
   failedHandshakes(): number;
@@ -76,8 +76,8 @@ export interface ServerInfo extends CommandServer, Clients {
   /** The encoding thresholds that CONFIG SET has changed. They have no effect. */
   readonly encodingThresholds: Map<string, number>;
   readonly monitors: Monitors;
-  readonly saves: Saves;
-  readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: PageBuilds };
+  readonly saves: CheckpointSaver;
+  readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: PartialCollections };
   /** Adds and removes members. Absent on an embedded node. */
   changes?: MemberChanges;
   /** Requests a clean shutdown, like a termination signal. */
@@ -89,11 +89,11 @@ export interface ServerInfo extends CommandServer, Clients {
   totalConnections: number;
   refusedConnections: number;
   /** The number of connections closed for malformed or oversized input. */
-  brokenInput: number;
-  readonly unfinished: HeldFigures;
-  readonly unsent: HeldFigures;
+  protocolErrors: number;
+  readonly inputMemory: BufferMemoryStats;
+  readonly outputMemory: BufferMemoryStats;
   /** The published messages that subscribers have not read yet. */
-  readonly inboxes: HeldFigures;
+  readonly inboxes: BufferMemoryStats;
   /** Prepares a connection to receive messages. Returns `undefined` if it has closed. */
   newSubscriber(id: number): Subscriber | undefined;
   totalCommands: number;
@@ -104,7 +104,7 @@ export interface ServerInfo extends CommandServer, Clients {
   /** The number of HTTP responses, by status code. */
   readonly httpResponses: Map<number, number>;
   /** Bytes transferred on client connections since the start. Updated per chunk, not per command. */
-  readonly traffic: Traffic;
+  readonly traffic: TrafficCounters;
   /** Resident memory of the process, in bytes. */
   residentBytes(): number;
   /** Disk space used by the data directory. */
@@ -117,24 +117,24 @@ export interface ServerInfo extends CommandServer, Clients {
   /** User and system CPU time, in seconds. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** All clients, oldest connection first. */
-  clients(): readonly ClientFacts[];
+  clients(): readonly ClientInfo[];
 }
 
 type Count =
   | 'blockedClients'
   | 'totalConnections'
   | 'refusedConnections'
-  | 'brokenInput'
+  | 'protocolErrors'
   | 'totalCommands'
   | 'overloaded'
   | 'httpResponses';
 
-export function countsAtStart(): Pick<ServerInfo, Count> {
+export function initialCounters(): Pick<ServerInfo, Count> {
   return {
     blockedClients: 0,
     totalConnections: 0,
     refusedConnections: 0,
-    brokenInput: 0,
+    protocolErrors: 0,
     totalCommands: 0,
     overloaded: { node: 0, ring: 0 },
     httpResponses: new Map(),

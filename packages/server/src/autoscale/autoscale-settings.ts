@@ -5,8 +5,8 @@ import type { KubernetesSettings } from './kubernetes-provider.ts';
 import type { ProcessSettings } from './process-provider.ts';
 
 export type { AutoscaleStatus, DecisionRecord } from '@torc/node/autoscale/autoscaler';
-export { decide, DEFAULT_POLICY, firstMemory, SIGNALS, signalText } from '@torc/node/autoscale/autoscaler';
-export type { Direction, Observation, Policy, Signal } from '@torc/node/autoscale/autoscaler';
+export { decide, DEFAULT_POLICY, initialAutoscalerState, SIGNALS, signalText } from '@torc/node/autoscale/autoscaler';
+export type { ScalingRule, Observation, Policy, Signal } from '@torc/node/autoscale/autoscaler';
 
 export type ProviderSettings = ProcessSettings | KubernetesSettings | CommandSettings;
 

@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import process from 'node:process';
-import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
-import { codeOf } from '../process/error-code.ts';
+import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/node/autoscale/provider';
+import { errorCodeOf } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';
 
 /** How much of the end of a failed program's standard error is shown. */
@@ -15,7 +15,7 @@ const SHOWN_CHARS = 500;
  * How long to keep reading a start or stop program's standard error after the program exits. The wait is limited
  * because a node that the program started may inherit the pipe and keep it open.
  */
-const LAST_WORDS_MS = 100;
+const STDERR_GRACE_MS = 100;
 
 export interface CommandSettings {
   readonly kind: 'command';
@@ -26,7 +26,7 @@ export interface CommandSettings {
   readonly timeoutMs: number;
 }
 
-export class CommandProvider implements Provider {
+export class CommandProvider implements NodeProvider {
   readonly prefix: string;
   readonly firstNumber = 1;
   readonly #settings: CommandSettings;
@@ -39,11 +39,11 @@ export class CommandProvider implements Provider {
     this.#seed = seed;
   }
 
-  start({ name }: ProvidedNode): Promise<void> {
+  start({ name }: ManagedNode): Promise<void> {
     return run(this.#settings.start, [name, this.#seed], this.#settings.timeoutMs);
   }
 
-  stop({ name }: ProvidedNode): Promise<void> {
+  stop({ name }: ManagedNode): Promise<void> {
     return run(this.#settings.stop, [name], this.#settings.timeoutMs);
   }
 }
@@ -56,9 +56,9 @@ function run(program: string, args: readonly string[], timeoutMs: number): Promi
       stdio: ['ignore', 'ignore', 'pipe'],
       detached: true,
     });
-    let said = '';
+    let stderrTail = '';
     const fail = (what: string): void => {
-      const words = said.trim().replaceAll(/\s+/g, ' ');
+      const words = stderrTail.trim().replaceAll(/\s+/g, ' ');
       reject(new ProviderError(`${program} ${what}${words === '' ? '' : `: ${words}`}`));
     };
     const timer = setTimeout(() => {
@@ -67,17 +67,17 @@ function run(program: string, args: readonly string[], timeoutMs: number): Promi
     }, timeoutMs).unref();
     child.once('error', (error) => {
       clearTimeout(timer);
-      fail(`could not be started (${codeOf(error) || error.message})`);
+      fail(`could not be started (${errorCodeOf(error) || error.message})`);
     });
     child.once('exit', (code, signal) => {
       clearTimeout(timer);
       if (code === 0) resolve();
-      else setTimeout(() => fail(`failed with ${signal ?? `exit code ${code}`}`), LAST_WORDS_MS);
+      else setTimeout(() => fail(`failed with ${signal ?? `exit code ${code}`}`), STDERR_GRACE_MS);
     });
     // `child.stderr` is missing if this process ran out of file descriptors while spawning the child.
     const errors = child.stderr as Socket | null | undefined;
     errors?.setEncoding('utf8').on('data', (text: string) => {
-      said = (said + text).slice(-SHOWN_CHARS);
+      stderrTail = (stderrTail + text).slice(-SHOWN_CHARS);
     });
     // Neither the pipe nor the child may prevent this process from exiting.
     errors?.unref();
@@ -89,6 +89,6 @@ function killGroup(pid: number | undefined): void {
   try {
     if (pid !== undefined) process.kill(-pid, 'SIGKILL');
   } catch (error) {
-    if (codeOf(error) !== 'ESRCH' && codeOf(error) !== 'EPERM') throw error;
+    if (errorCodeOf(error) !== 'ESRCH' && errorCodeOf(error) !== 'EPERM') throw error;
   }
 }

@@ -12,9 +12,9 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
-import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
-import { lookupHost } from '../net/host-names.ts';
-import { decodedText } from '../process/decoded-text.ts';
+import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/node/autoscale/provider';
+import { lookupHost } from '../net/host-resolver.ts';
+import { decodeTextFile } from '../process/decode-text-file.ts';
 
 const MAX_ANSWER_BYTES = 1024 * 1024;
 const CONFLICT_ATTEMPTS = 3;
@@ -48,12 +48,12 @@ interface ApiObject {
   readonly message?: unknown;
 }
 
-interface ApiAnswer {
+interface ApiResponse {
   readonly status: number;
   readonly text: string;
 }
 
-export class KubernetesProvider implements Provider {
+export class KubernetesProvider implements NodeProvider {
   readonly prefix: string;
   readonly firstNumber = 0;
   readonly #settings: KubernetesSettings;
@@ -66,11 +66,11 @@ export class KubernetesProvider implements Provider {
     this.#url = this.#urlOf(`/apis/apps/v1/namespaces/${namespace}/statefulsets/${statefulSet}/scale`);
   }
 
-  start({ number }: ProvidedNode): Promise<void> {
+  start({ number }: ManagedNode): Promise<void> {
     return this.#scale(number, number + 1, (replicas) => replicas > number);
   }
 
-  async stop({ name, number }: ProvidedNode): Promise<void> {
+  async stop({ name, number }: ManagedNode): Promise<void> {
     // Pod 0 is never stopped. A request to stop it indicates a misconfiguration: either its node joined the ring under
     // a name other than the pod name, or the autoscaling policy names the wrong StatefulSet.
     if (number === 0)
@@ -85,7 +85,7 @@ export class KubernetesProvider implements Provider {
   /** Deletes a pod's persistent volume claim. Kubernetes defers the deletion until the pod has terminated. */
   async #deleteClaim(claim: string): Promise<void> {
     const url = this.#urlOf(`/api/v1/namespaces/${this.#settings.namespace}/persistentvolumeclaims/${claim}`);
-    const answer = await this.#ask('DELETE', url);
+    const answer = await this.#request('DELETE', url);
     if (!isSuccess(answer) && answer.status !== NOT_FOUND)
       throw failure(url, answer, 'the persistent volume claim was not deleted');
   }
@@ -96,7 +96,7 @@ export class KubernetesProvider implements Provider {
 
   async #scale(from: number, to: number, isDone: (replicas: number) => boolean): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
-      const scale = this.#scaleOf(await this.#ask('GET', this.#url));
+      const scale = this.#scaleOf(await this.#request('GET', this.#url));
       // The Kubernetes API omits the `replicas` field when its value is 0.
       const replicas = scale.spec?.replicas ?? 0;
       if (typeof replicas !== 'number') throw new ProviderError(`${this.#url.href} returned no replica count`);
@@ -105,20 +105,20 @@ export class KubernetesProvider implements Provider {
         const set = `the StatefulSet ${this.#settings.statefulSet} has ${replicas} replicas`;
         throw new ProviderError(`${set} instead of ${from}: scale the StatefulSet to the number of ring members`);
       }
-      const answer = await this.#ask('PUT', this.#url, JSON.stringify({ ...scale, spec: { replicas: to } }));
+      const answer = await this.#request('PUT', this.#url, JSON.stringify({ ...scale, spec: { replicas: to } }));
       if (answer.status === CONFLICT && attempt < CONFLICT_ATTEMPTS) continue;
       this.#scaleOf(answer);
       return;
     }
   }
 
-  #scaleOf(answer: ApiAnswer): ApiObject {
+  #scaleOf(answer: ApiResponse): ApiObject {
     const object = objectOf(answer.text);
     if (isSuccess(answer) && object.kind === 'Scale') return object;
     throw failure(this.#url, answer, 'the response is not a Scale object');
   }
 
-  async #ask(method: 'GET' | 'PUT' | 'DELETE', url: URL, body?: string): Promise<ApiAnswer> {
+  async #request(method: 'GET' | 'PUT' | 'DELETE', url: URL, body?: string): Promise<ApiResponse> {
     const { caFile, timeoutMs, tokenFile } = this.#settings;
     const signal = AbortSignal.timeout(timeoutMs);
     try {
@@ -147,19 +147,19 @@ export class KubernetesProvider implements Provider {
   }
 }
 
-function isSuccess({ status }: ApiAnswer): boolean {
+function isSuccess({ status }: ApiResponse): boolean {
   return status >= 200 && status < 300;
 }
 
 /** `fallback` is the reason to report if the server gives none. */
-function failure(url: URL, { status, text }: ApiAnswer, fallback: string): ProviderError {
+function failure(url: URL, { status, text }: ApiResponse, fallback: string): ProviderError {
   const { message } = objectOf(text);
   const why = typeof message === 'string' ? message.slice(0, SHOWN_CHARS) : fallback;
   return new ProviderError(`${url.href} returned ${status}: ${why}`);
 }
 
 async function textIn(path: string | undefined): Promise<string | undefined> {
-  return path === undefined ? undefined : decodedText(await readFile(path)).trim();
+  return path === undefined ? undefined : decodeTextFile(await readFile(path)).trim();
 }
 
 function objectOf(text: string): ApiObject {

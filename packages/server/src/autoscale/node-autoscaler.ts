@@ -1,8 +1,8 @@
 /** Creates the autoscaler of a node that was started with a policy, with its provider and logging. */
 import type { Clock } from '@torc/base/ports/clock';
 import { Autoscaler, type DecisionRecord } from '@torc/node/autoscale/autoscaler';
-import type { Provider } from '@torc/node/autoscale/provider';
-import type { ScaledRing } from '@torc/node/autoscale/scaled-ring';
+import type { NodeProvider } from '@torc/node/autoscale/provider';
+import type { ScalableRing } from '@torc/node/autoscale/scalable-ring';
 import process from 'node:process';
 import type { NodeLog } from '../log/node-log.ts';
 import type { AutoscaleSettings, ProviderSettings } from './autoscale-settings.ts';
@@ -13,12 +13,12 @@ import { ProcessProvider } from './process-provider.ts';
 export interface AutoscalerHost {
   readonly clock: Clock;
   readonly log: NodeLog;
-  readonly ring: ScaledRing;
+  readonly ring: ScalableRing;
   /** This member's address, in the form that `--join` accepts. */
   readonly seed: string;
 }
 
-export function nodeAutoscaler(settings: AutoscaleSettings, { clock, log, ring, seed }: AutoscalerHost): Autoscaler {
+export function createAutoscaler(settings: AutoscaleSettings, { clock, log, ring, seed }: AutoscalerHost): Autoscaler {
   const decided = ({ inputs, action, reason, text, outcome, node, problem }: DecisionRecord, isNews: boolean): void => {
     const { isChanging, isReplicated, unsharded: _, ...figures } = inputs;
     const states = { changing: Number(isChanging), replicated: Number(isReplicated) };
@@ -38,7 +38,7 @@ export function nodeAutoscaler(settings: AutoscaleSettings, { clock, log, ring, 
   });
 }
 
-function providerOf(settings: ProviderSettings, seed: string): Provider {
+function providerOf(settings: ProviderSettings, seed: string): NodeProvider {
   if (settings.kind === 'kubernetes') return new KubernetesProvider(settings);
   if (settings.kind === 'command') return new CommandProvider(settings, seed);
   // The provider starts new nodes by running this same program. An autoscaler exists only under `torc start`, so

@@ -8,13 +8,13 @@ import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
-import { liveHolder } from '../directory/lock-holder.ts';
-import { codeOf } from '../process/error-code.ts';
+import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/node/autoscale/provider';
+import { liveHolderPid } from '../directory/lock-holder.ts';
+import { errorCodeOf } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';
 
 const STOP_MS = 20_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 export interface ProcessSettings {
   readonly kind: 'process';
@@ -27,7 +27,7 @@ export interface ProcessSettings {
   readonly flags: readonly string[];
 }
 
-export class ProcessProvider implements Provider {
+export class ProcessProvider implements NodeProvider {
   readonly prefix: string;
   readonly firstNumber = 1;
   readonly #settings: ProcessSettings;
@@ -44,18 +44,18 @@ export class ProcessProvider implements Provider {
     this.#torc = torc;
   }
 
-  start(node: ProvidedNode): Promise<void> {
+  start(node: ManagedNode): Promise<void> {
     return this.#start(node).catch(throwAsProviderError);
   }
 
-  stop({ name }: ProvidedNode): Promise<void> {
+  stop({ name }: ManagedNode): Promise<void> {
     return stopNode(join(this.#settings.directory, name)).catch(throwAsProviderError);
   }
 
-  async #start({ name, number }: ProvidedNode): Promise<void> {
+  async #start({ name, number }: ManagedNode): Promise<void> {
     const { directory, firstPort, flags } = this.#settings;
     const data = join(directory, name);
-    if (liveHolder(data) !== undefined) return;
+    if (liveHolderPid(data) !== undefined) return;
     await mkdir(directory, { recursive: true });
     const own = ['--node', name, '--port', String(firstPort + number - 1), '--data', data, '--join', this.#seed];
     const log = await open(`${data}.log`, 'w');
@@ -76,20 +76,20 @@ export class ProcessProvider implements Provider {
 /** Stops the process that holds a data directory, and deletes the directory. */
 export async function stopNode(data: string): Promise<void> {
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
-    const pid = liveHolder(data);
+    const pid = liveHolderPid(data);
     if (pid === undefined) break;
     try {
       process.kill(pid, signal);
     } catch (error) {
-      if (codeOf(error) !== 'ESRCH') throw error;
+      if (errorCodeOf(error) !== 'ESRCH') throw error;
     }
     const untilMs = performance.now() + STOP_MS;
-    while (liveHolder(data) !== undefined && performance.now() < untilMs) await sleep(LOOK_MS);
+    while (liveHolderPid(data) !== undefined && performance.now() < untilMs) await sleep(POLL_MS);
   }
   await rm(data, { recursive: true, force: true, maxRetries: 3 });
 }
 
 function throwAsProviderError(error: unknown): never {
-  if (codeOf(error) === '') throw error;
+  if (errorCodeOf(error) === '') throw error;
   throw new ProviderError((error as Error).message);
 }

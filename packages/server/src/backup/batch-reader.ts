@@ -7,28 +7,28 @@
  */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { hash32 } from '@torc/base/hash';
-import { liveSiblings } from '@torc/base/record/fate';
+import { liveSiblings } from '@torc/base/record/visibility';
 import {
   siblingCount,
   winnerExpiresAtMs,
   winnerIsLive,
   winnerType,
-  winnerValueAt,
+  winnerValueOffset,
   winnerValueBytes,
-} from '@torc/base/record/single';
+} from '@torc/base/record/encoded-record';
 import { PAGE, STRING } from '@torc/base/record/value-type';
-import { idIn } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_PAGE } from '@torc/collections/pages/page-store';
+import { readCollectionId } from '@torc/collections/pages/head';
+import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { TorcNode } from '@torc/node/node';
 import { encodedPageKey, keyAfterPages, numberOfPage, PageKey } from '@torc/node/store/collections/page-key';
 import { positionRange } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
-import { ScanBlocks } from '@torc/storage/read/scan-blocks';
+import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { Batch, BATCH_BYTES, type Owner } from './batch.ts';
+import { Batch, BATCH_BYTES, type OwnerKey } from './batch.ts';
 import { keyHash } from './digest-list.ts';
-import { type Entry, NO_BYTES, OWNER, SIBLINGS, siblingsValue } from './entry.ts';
-import type { Share } from './share.ts';
+import { type BackupEntry, NO_BYTES, OWNER_ENTRY, SIBLINGS_ENTRY, encodeSiblings } from './entry.ts';
+import type { BackupPartition } from './backup-partition.ts';
 
 /** Each record that is visited counts as this many bytes besides its entry. */
 const RECORD_COST_BYTES = 64;
@@ -46,8 +46,8 @@ export class BatchReader {
   readonly #pool: BufferPool;
   #wallMs: number;
   /** These read past the block cache, so that a backup does not evict the blocks that clients use. */
-  readonly #keyBlocks: ScanBlocks;
-  readonly #pageBlocks: ScanBlocks;
+  readonly #keyBlocks: ScanBlockSource;
+  readonly #pageBlocks: ScanBlockSource;
   #batch: Batch;
   #recordCount = 0;
   #pauseAtBytes = SLICE_BYTES;
@@ -59,13 +59,13 @@ export class BatchReader {
     this.#pool = pool;
     this.#wallMs = node.wallMs();
     const { blocks, compressor } = node.engine.parts;
-    this.#keyBlocks = new ScanBlocks(blocks, compressor);
-    this.#pageBlocks = new ScanBlocks(blocks, compressor);
+    this.#keyBlocks = new ScanBlockSource(blocks, compressor);
+    this.#pageBlocks = new ScanBlockSource(blocks, compressor);
     this.#batch = new Batch(pool);
   }
 
   /** Throws a `DamageError` or a `DiskError` if the records cannot be read. The caller should release each batch. */
-  async *batches({ databases, first, last }: Share): Batches {
+  async *batches({ databases, first, last }: BackupPartition): Batches {
     this.#wallMs = await this.#node.confirmTime(this.#wallMs);
     for (const db of databases) {
       const keepsSiblings = this.#node.buckets.some((one) => one.db === db && one.conflict === 'siblings');
@@ -79,16 +79,16 @@ export class BatchReader {
     yield this.#batch;
   }
 
-  /** Nearly every record takes this path, so it copies from the cursor without creating an `Entry`. */
+  /** Nearly every record takes this path, so it copies from the cursor without creating an `BackupEntry`. */
   #addUnlessPaged(walk: RecordWalk, keepsSiblings: boolean): boolean {
     const { key, recordBytes, recordStart } = walk;
     if (keepsSiblings && siblingCount(recordBytes, recordStart) > 1) this.#addSiblings(walk);
     else if (winnerIsLive(recordBytes, recordStart, this.#wallMs)) {
       const batch = this.#batch;
       const kind = winnerType(recordBytes, recordStart);
-      const valueStart = winnerValueAt(recordBytes, recordStart);
+      const valueStart = winnerValueOffset(recordBytes, recordStart);
       const valueBytes = winnerValueBytes(recordBytes, recordStart);
-      if (kind !== STRING && idIn(recordBytes, valueStart) !== undefined) return false;
+      if (kind !== STRING && readCollectionId(recordBytes, valueStart) !== undefined) return false;
       batch.begin(kind, key.bucket, winnerExpiresAtMs(recordBytes, recordStart), key.end - key.start, valueBytes);
       batch.append(key.bytes, key.start, key.end);
       batch.append(recordBytes, valueStart, valueStart + valueBytes);
@@ -101,7 +101,7 @@ export class BatchReader {
     const versions = liveSiblings(walk.record(), 'siblings', this.#wallMs).toReversed();
     if (versions.length === 0) return;
     const { recordBytes, recordStart, recordEnd } = walk.cursor;
-    const entry = { kind: SIBLINGS, number: 0, key: keyAt(walk), value: siblingsValue(versions) };
+    const entry = { kind: SIBLINGS_ENTRY, number: 0, key: keyAt(walk), value: encodeSiblings(versions) };
     this.#add(entry, ownerAt(walk), hash32(recordBytes, recordStart, recordEnd, 0));
   }
 
@@ -111,8 +111,8 @@ export class BatchReader {
     const [key, value] = [Uint8Array.from(keyAt(heads)), Uint8Array.from(valueAt(heads))];
     const head = { kind: winnerType(recordBytes, recordStart), number: winnerExpiresAtMs(recordBytes, recordStart) };
     const [owner, version] = [ownerAt(heads), versionAt(heads)];
-    this.#add({ kind: OWNER, number: 0, key, value: NO_BYTES }, owner, 0);
-    const firstPage = new PageKey().aim(owner.db, idIn(value, 0) as CollectionId, OWNER_PAGE + 1);
+    this.#add({ kind: OWNER_ENTRY, number: 0, key, value: NO_BYTES }, owner, 0);
+    const firstPage = new PageKey().aim(owner.db, readCollectionId(value, 0) as CollectionId, OWNER_PAGE_NUMBER + 1);
     const pages = { from: encodedPageKey(firstPage), to: keyAfterPages(firstPage) };
     const walk = new RecordWalk(this.#node.engine, this.#snapshot, pages, this.#pageBlocks);
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
@@ -125,7 +125,7 @@ export class BatchReader {
     this.#add({ ...head, key, value }, owner, version);
   }
 
-  #add({ kind, number, key, value }: Omit<Entry, 'db'>, owner: Owner, version: number): void {
+  #add({ kind, number, key, value }: Omit<BackupEntry, 'db'>, owner: OwnerKey, version: number): void {
     const batch = this.#batch;
     batch.begin(kind, owner.db, number, key.length, value.length);
     batch.append(key, 0, key.length);
@@ -159,15 +159,15 @@ function keyAt({ key }: RecordWalk): Uint8Array {
 }
 
 function valueAt({ recordBytes, recordStart }: RecordWalk): Uint8Array {
-  const start = winnerValueAt(recordBytes, recordStart);
+  const start = winnerValueOffset(recordBytes, recordStart);
   return recordBytes.subarray(start, start + winnerValueBytes(recordBytes, recordStart));
 }
 
-function ownerAt({ key }: RecordWalk): Owner {
+function ownerAt({ key }: RecordWalk): OwnerKey {
   return { db: key.bucket, position: key.position, hash: keyHash(key.bytes, key.start, key.end) };
 }
 
 /** Hashes the record up to its value. These bytes include the dot, which changes with every write. */
 function versionAt({ recordBytes, recordStart }: RecordWalk): number {
-  return hash32(recordBytes, recordStart, winnerValueAt(recordBytes, recordStart), 0);
+  return hash32(recordBytes, recordStart, winnerValueOffset(recordBytes, recordStart), 0);
 }

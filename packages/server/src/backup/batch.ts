@@ -4,15 +4,15 @@
  */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { copyBytes, wordsOf } from '@torc/base/bytes';
-import { type Block, packBlocks } from './block.ts';
-import { contentHash, DigestWriter, POSITIONS } from './digest-list.ts';
-import { endsKey, writeEntryHeader } from './entry.ts';
+import { copyBytes, dataViewOf } from '@torc/base/bytes';
+import { type CompressedBlock, packBlocks } from './block.ts';
+import { contentHash, DigestWriter, RING_POSITION_COUNT } from './digest-list.ts';
+import { isLastEntryOfKey, writeEntryHeader } from './entry.ts';
 
 export const BATCH_BYTES: number = 512 * 1024;
 
 /** The key to which an entry belongs. */
-export interface Owner {
+export interface OwnerKey {
   readonly db: number;
   readonly position: number;
   /** The `keyHash`. */
@@ -44,7 +44,7 @@ export class Batch {
     this.#pool = pool;
     this.#memory = pool.take(BATCH_BYTES);
     this.#entries = new ByteWriter(this.#memory);
-    this.#words = wordsOf(this.#memory);
+    this.#words = dataViewOf(this.#memory);
   }
 
   get sizeBytes(): number {
@@ -62,13 +62,13 @@ export class Batch {
   }
 
   /** `version` is a hash of the identity of the write that stored the entry. */
-  end({ db, position, hash }: Owner, version: number): void {
+  end({ db, position, hash }: OwnerKey, version: number): void {
     const { bytes, end } = this.#entries;
     const start = this.#ends.at(-1) ?? 0;
-    const isKey = endsKey(bytes[start] as number);
+    const isKey = isLastEntryOfKey(bytes[start] as number);
     this.#ends.push(end);
-    if (bytes !== this.#memory) this.#words = wordsOf(bytes);
-    this.#digests.add(db * POSITIONS + position, contentHash(this.#words, start, end, hash), version ^ hash);
+    if (bytes !== this.#memory) this.#words = dataViewOf(bytes);
+    this.#digests.add(db * RING_POSITION_COUNT + position, contentHash(this.#words, start, end, hash), version ^ hash);
     if (!isKey) return;
     const counted = this.#keys.at(-1);
     if (counted?.[0] === db) counted[1] += 1;
@@ -83,7 +83,7 @@ export class Batch {
    * Compresses the entries whose bits are set in `mask`, or all of them. Entry 0 has the lowest bit of the first byte.
    * The result must be used at once, because its memory returns to the pool. After `release` it is `undefined`.
    */
-  pack(mask?: Uint8Array): Block[] | undefined {
+  pack(mask?: Uint8Array): CompressedBlock[] | undefined {
     if (this.#isReleased) return undefined;
     const room = this.#pool.take(BATCH_BYTES);
     const blocks = packBlocks(mask === undefined ? this.#entries.written : this.#selected(mask), room);

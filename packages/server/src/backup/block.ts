@@ -9,11 +9,11 @@ import { compressLz4Block, decompressLz4Block } from '@torc/storage/compression/
 /** Far below the size limit of a string in a reply, which a single entry may exceed. */
 const MAX_RAW_BYTES: number = 1024 * 1024;
 
-export type Block = [rawBytes: number, compressed: Uint8Array];
+export type CompressedBlock = [rawBytes: number, compressed: Uint8Array];
 
 /** If `room` is given and large enough, the first block is a view of it. */
-export function packBlocks(raw: Uint8Array, room?: Uint8Array): Block[] {
-  const blocks: Block[] = [];
+export function packBlocks(raw: Uint8Array, room?: Uint8Array): CompressedBlock[] {
+  const blocks: CompressedBlock[] = [];
   for (let at = 0; at < raw.length; at += MAX_RAW_BYTES) {
     const piece = raw.subarray(at, at + MAX_RAW_BYTES);
     blocks.push([piece.length, compressLz4Block(piece, at === 0 ? room : undefined)]);
@@ -22,7 +22,7 @@ export function packBlocks(raw: Uint8Array, room?: Uint8Array): Block[] {
 }
 
 /** Throws a `CompressorError`. */
-export function unpackBlocks(blocks: readonly Block[]): Uint8Array {
+export function unpackBlocks(blocks: readonly CompressedBlock[]): Uint8Array {
   const raw = new Uint8Array(rawBytesOf(blocks));
   let at = 0;
   for (const [rawBytes, compressed] of blocks) {
@@ -32,6 +32,6 @@ export function unpackBlocks(blocks: readonly Block[]): Uint8Array {
   return raw;
 }
 
-export function rawBytesOf(blocks: readonly Block[]): number {
+export function rawBytesOf(blocks: readonly CompressedBlock[]): number {
   return blocks.reduce((sum, [rawBytes]) => sum + rawBytes, 0);
 }

@@ -5,14 +5,14 @@
  *
  * A *place* is database × 2^32 + ring position. Entries ascend by place, so two backups are compared in one pass.
  */
-import { ByteReader, VARINT_BYTES } from '@torc/base/byte-reader';
+import { ByteReader, MAX_VARINT_BYTES } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { hash32 } from '@torc/base/hash';
-import { xxh32OfWords } from '@torc/base/xxh32';
+import { xxh32OfView } from '@torc/base/xxh32';
 
-export const POSITIONS: number = 2 ** 32;
+export const RING_POSITION_COUNT: number = 2 ** 32;
 
-export interface Digest {
+export interface EntryDigest {
   readonly place: number;
   /** A hash of the entry. */
   readonly content: number;
@@ -26,7 +26,7 @@ export function keyHash(bytes: Uint8Array, start: number, end: number): number {
 
 /** Hashes an encoded entry. `ownerHash` is the `keyHash` of its key, so equal pages of different keys differ. */
 export function contentHash(words: DataView, start: number, end: number, ownerHash: number): number {
-  return xxh32OfWords(words, start, end, ownerHash | 0);
+  return xxh32OfView(words, start, end, ownerHash | 0);
 }
 
 export class DigestWriter {
@@ -43,7 +43,7 @@ export class DigestWriter {
   }
 
   list(): Uint8Array {
-    const list = new ByteWriter(VARINT_BYTES + this.#digests.end);
+    const list = new ByteWriter(MAX_VARINT_BYTES + this.#digests.end);
     list.varint(this.#count);
     list.raw(this.#digests.written);
     return list.written;
@@ -51,9 +51,9 @@ export class DigestWriter {
 }
 
 /** Decodes any number of consecutive lists. Throws a `CodecError`. */
-export function readDigestLists(bytes: Uint8Array): Digest[] {
+export function readDigestLists(bytes: Uint8Array): EntryDigest[] {
   const reader = new ByteReader('a list of digests', bytes);
-  const digests: Digest[] = [];
+  const digests: EntryDigest[] = [];
   while (!reader.isDone) {
     let place = 0;
     for (let left = reader.varint(); left > 0; left -= 1) {

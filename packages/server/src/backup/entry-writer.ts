@@ -4,20 +4,20 @@
  * 1. Every value is a new write of this node, and every collection with pages gets a new id. Nothing of the source's
  *    clocks or node ids is stored, so nothing can clash with earlier or later writes.
  * 2. A collection becomes visible with its head, which follows all its pages. If a command ends before the head, its
- *    result is a token, and the next command begins with the same `OWNER` entry and that token as its number.
+ *    result is a token, and the next command begins with the same `OWNER_ENTRY` entry and that token as its number.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { type CollectionType, HASH, PAGE, STRING } from '@torc/base/record/value-type';
-import { emptyHead, idStampIn, withId } from '@torc/collections/pages/head';
-import { type Identity, OWNER_PAGE, type PageStore } from '@torc/collections/pages/page-store';
+import { emptyHead, readCollectionIdStamp, headWithCollectionId } from '@torc/collections/pages/head';
+import { type CollectionIdentity, OWNER_PAGE_NUMBER, type PageStore } from '@torc/collections/pages/page-store';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
-import { waitForRead } from '@torc/commands/key-access';
-import { type Entry, OWNER, readSiblings, SIBLINGS, type Version } from './entry.ts';
+import { holdReplyForRead } from '@torc/commands/key-access';
+import { type BackupEntry, OWNER_ENTRY, readSiblings, SIBLINGS_ENTRY, type SiblingValue } from './entry.ts';
 import { TRY_AGAIN } from './open-snapshots.ts';
-import type { PageBuilds } from './page-builds.ts';
+import type { PartialCollections } from './partial-collections.ts';
 
 /** The token of a collection that is skipped because its key exists. Other tokens are timestamps. */
 const SKIPPED = 1;
@@ -26,62 +26,62 @@ const SKIPPED = 1;
 const ANY_SHAPE = { type: HASH, emptyHead: emptyHead(1, 0) } as const;
 
 /** The collection whose pages are arriving. */
-interface Paged {
-  readonly owner: Entry;
+interface PagedCollection {
+  readonly owner: BackupEntry;
   readonly store: PageStore;
   /** Undefined if the collection is skipped. */
-  readonly identity: Identity | undefined;
+  readonly identity: CollectionIdentity | undefined;
   lastPage: number;
 }
 
 export class EntryWriter {
   readonly #call: Call;
-  readonly #builds: PageBuilds;
+  readonly #builds: PartialCollections;
   readonly #keepsExisting: boolean;
-  #paged: Paged | undefined;
+  #paged: PagedCollection | undefined;
 
-  constructor(call: Call, builds: PageBuilds, keepsExisting: boolean) {
+  constructor(call: Call, builds: PartialCollections, keepsExisting: boolean) {
     this.#call = call;
     this.#builds = builds;
     this.#keepsExisting = keepsExisting;
   }
 
   /** Returns the token of an unfinished collection, or 0. Throws a `CodecError` for entries in an invalid order. */
-  write(entries: readonly Entry[]): number {
+  write(entries: readonly BackupEntry[]): number {
     for (const entry of entries) {
-      if (entry.kind === OWNER) this.#beginPages(entry);
+      if (entry.kind === OWNER_ENTRY) this.#beginPages(entry);
       else if (entry.kind === PAGE) this.#writePage(entry);
       else this.#writeKey(entry);
     }
     if (this.#paged === undefined) return 0;
     const { owner, identity } = this.#paged;
     if (identity === undefined) return SKIPPED;
-    this.#builds.keep(owner.db, identity);
+    this.#builds.keepAlive(owner.db, identity);
     return identity.stamp;
   }
 
-  #beginPages(owner: Entry): void {
+  #beginPages(owner: BackupEntry): void {
     const { keyspace, node } = this.#call;
     const { db, key, number: token } = owner;
     if (this.#paged !== undefined) throw new CodecError('a collection has no head');
     node.collectionGate.require();
     const { store } = keyspace.newCollection(db, key, 0, key.length, ANY_SHAPE).head;
-    let identity: Identity | undefined;
-    if (token === 0) identity = this.#isKept(owner) ? undefined : store.identify();
-    else if (token !== SKIPPED) identity = this.#continued(owner, store);
-    this.#paged = { owner, store, identity, lastPage: OWNER_PAGE };
+    let identity: CollectionIdentity | undefined;
+    if (token === 0) identity = this.#keepsExistingKey(owner) ? undefined : store.identify();
+    else if (token !== SKIPPED) identity = this.#resumeBuild(owner, store);
+    this.#paged = { owner, store, identity, lastPage: OWNER_PAGE_NUMBER };
   }
 
-  #continued({ db, key, number: token }: Entry, store: PageStore): Identity {
+  #resumeBuild({ db, key, number: token }: BackupEntry, store: PageStore): CollectionIdentity {
     const identity = this.#builds.find(db, token);
-    const page = identity && store.read(identity, OWNER_PAGE);
+    const page = identity && store.read(identity, OWNER_PAGE_NUMBER);
     if (identity === undefined || !page || !equalBytes(page.bytes, page.start + 1, page.end, key, 0, key.length)) {
       throw new CommandAborted(`${TRY_AGAIN} the pages of a partly restored collection were discarded`);
     }
     return identity;
   }
 
-  #writePage({ number, value }: Entry): void {
+  #writePage({ number, value }: BackupEntry): void {
     const paged = this.#paged;
     if (paged === undefined || number <= paged.lastPage) throw new CodecError('a page is out of order');
     paged.lastPage = number;
@@ -90,20 +90,20 @@ export class EntryWriter {
     bytes.set(value, start);
   }
 
-  #writeKey(entry: Entry): void {
+  #writeKey(entry: BackupEntry): void {
     const { kind, db, key, number: expiresAtMs, value } = entry;
     const paged = this.#paged;
     this.#paged = undefined;
-    const isString = kind === STRING || kind === SIBLINGS;
-    const hasPages = !isString && idStampIn(value, 0) !== 0;
+    const isString = kind === STRING || kind === SIBLINGS_ENTRY;
+    const hasPages = !isString && readCollectionIdStamp(value, 0) !== 0;
     if (hasPages !== (paged?.owner.db === db && Buffer.compare(paged.owner.key, key) === 0) || (paged && !hasPages)) {
       throw new CodecError('a head does not belong to the pages before it');
     }
     const identity = paged?.identity;
     if (paged !== undefined && identity === undefined) return;
-    if (this.#isKept(entry)) return identity && paged.store.detached?.(identity);
+    if (this.#keepsExistingKey(entry)) return identity && paged.store.detached?.(identity);
     if (isString) return this.#writeString(entry, kind === STRING ? [{ expiresAtMs, value }] : readSiblings(value));
-    const head = ByteRange.of(identity === undefined ? value : withId(value, identity));
+    const head = ByteRange.of(identity === undefined ? value : headWithCollectionId(value, identity));
     const shape = { type: kind as CollectionType, emptyHead: head, expiresAtMs };
     const collection = this.#call.keyspace.newCollection(db, key, 0, key.length, shape);
     // An edit that changes nothing makes the new collection the key's value.
@@ -112,7 +112,7 @@ export class EntryWriter {
   }
 
   /** The first version replaces the key's value. The others have seen nothing, so they become its siblings. */
-  #writeString({ db, key }: Entry, versions: readonly Version[]): void {
+  #writeString({ db, key }: BackupEntry, versions: readonly SiblingValue[]): void {
     const { keyspace, next } = this.#call;
     for (const [index, { expiresAtMs = 0, value }] of versions.entries()) {
       next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
@@ -120,11 +120,11 @@ export class EntryWriter {
     }
   }
 
-  #isKept({ db, key }: Entry): boolean {
+  #keepsExistingKey({ db, key }: BackupEntry): boolean {
     if (!this.#keepsExisting) return false;
     const { keyspace, view } = this.#call;
     const exists = keyspace.read(db, key, 0, key.length, view);
-    waitForRead(this.#call);
+    holdReplyForRead(this.#call);
     return exists;
   }
 }

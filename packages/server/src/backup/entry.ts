@@ -4,18 +4,18 @@
  *
  *     u8 kind | u8 database | varint number | varint key length | varint value length | key | value
  *
- * A key is one entry, except for a collection with pages: that is an `OWNER`, its `PAGE`s, and then its head.
+ * A key is one entry, except for a collection with pages: that is an `OWNER_ENTRY`, its `PAGE`s, and then its head.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { PAGE } from '@torc/base/record/value-type';
 
 /** Begins a collection with pages. The kinds below it are the value types, including `PAGE`. */
-export const OWNER = 7;
+export const OWNER_ENTRY = 7;
 /** A string with several concurrent versions. */
-export const SIBLINGS = 8;
+export const SIBLINGS_ENTRY = 8;
 
-export interface Entry {
+export interface BackupEntry {
   readonly kind: number;
   readonly db: number;
   /** The number of a page, or the expiry of a value in ms since 1970, or 0. */
@@ -25,7 +25,7 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
-export interface Version {
+export interface SiblingValue {
   readonly expiresAtMs?: number;
   readonly value: Uint8Array;
 }
@@ -33,11 +33,11 @@ export interface Version {
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Whether an entry of this kind is the last one of its key. */
-export function endsKey(kind: number): boolean {
-  return kind !== OWNER && kind !== PAGE;
+export function isLastEntryOfKey(kind: number): boolean {
+  return kind !== OWNER_ENTRY && kind !== PAGE;
 }
 
-export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: Entry): void {
+export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: BackupEntry): void {
   writeEntryHeader(into, kind, db, number, key.length, value.length);
   into.raw(key);
   into.raw(value);
@@ -60,9 +60,9 @@ export function writeEntryHeader(
 }
 
 /** The result refers to the reader's bytes. Throws a `CodecError`. */
-export function readEntry(reader: ByteReader): Entry {
+export function readEntry(reader: ByteReader): BackupEntry {
   const kind = reader.u8();
-  reader.require(kind <= SIBLINGS, 'unknown kind of entry');
+  reader.require(kind <= SIBLINGS_ENTRY, 'unknown kind of entry');
   const db = reader.u8();
   const number = reader.varint();
   const keyBytes = reader.varint();
@@ -70,15 +70,15 @@ export function readEntry(reader: ByteReader): Entry {
   return { kind, db, number, key: reader.raw(keyBytes), value: reader.raw(valueBytes) };
 }
 
-export function readEntries(bytes: Uint8Array): Entry[] {
+export function readEntries(bytes: Uint8Array): BackupEntry[] {
   const reader = new ByteReader('backup entries', bytes);
-  const entries: Entry[] = [];
+  const entries: BackupEntry[] = [];
   while (!reader.isDone) entries.push(readEntry(reader));
   return entries;
 }
 
-/** Encodes the value of a `SIBLINGS` entry. The versions must be ordered oldest first. */
-export function siblingsValue(versions: readonly Version[]): Uint8Array {
+/** Encodes the value of a `SIBLINGS_ENTRY` entry. The versions must be ordered oldest first. */
+export function encodeSiblings(versions: readonly SiblingValue[]): Uint8Array {
   const writer = new ByteWriter();
   for (const { expiresAtMs = 0, value } of versions) {
     writer.varint(expiresAtMs);
@@ -88,9 +88,9 @@ export function siblingsValue(versions: readonly Version[]): Uint8Array {
   return writer.written;
 }
 
-export function readSiblings(value: Uint8Array): Version[] {
+export function readSiblings(value: Uint8Array): SiblingValue[] {
   const reader = new ByteReader('the siblings of a backup entry', value);
-  const versions: Version[] = [];
+  const versions: SiblingValue[] = [];
   while (!reader.isDone) versions.push({ expiresAtMs: reader.varint(), value: reader.raw(reader.varint()) });
   return versions;
 }

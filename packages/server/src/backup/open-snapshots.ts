@@ -9,10 +9,10 @@ import type { TorcNode } from '@torc/node/node';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { type Batch, BATCH_BYTES } from './batch.ts';
 import { BatchReader } from './batch-reader.ts';
-import type { Share } from './share.ts';
+import type { BackupPartition } from './backup-partition.ts';
 
 /** These limits are published in `docs/reference/limits.md`. */
-export const BACKUP_IDLE_MS = 60_000;
+export const BACKUP_IDLE_TIMEOUT_MS = 60_000;
 export const MAX_SNAPSHOTS = 32;
 
 const SPARE_BATCHES = 8;
@@ -41,12 +41,12 @@ export class OpenSnapshots {
   }
 
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
-  open(id: string, share: Share): void {
+  open(id: string, share: BackupPartition): void {
     if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN} the node is stopping`);
     if (this.#open.size >= MAX_SNAPSHOTS) throw new CommandAborted(`${TRY_AGAIN} too many backups are running`);
     const snapshot = new OpenSnapshot(this.#node, share, this.#pool);
     this.#open.set(id, snapshot);
-    this.#keep(id, snapshot);
+    this.#restartIdleTimer(id, snapshot);
   }
 
   /** Returns the batch with this number, which must be that of the previous call or the next one. */
@@ -56,7 +56,7 @@ export class OpenSnapshots {
     if (snapshot === undefined || batch === undefined) {
       return Promise.reject(new CommandAborted(`${TRY_AGAIN} the snapshot has expired, or its partition has moved`));
     }
-    this.#keep(id, snapshot);
+    this.#restartIdleTimer(id, snapshot);
     return batch;
   }
 
@@ -71,9 +71,9 @@ export class OpenSnapshots {
     for (const id of this.#open.keys()) this.close(id);
   }
 
-  #keep(id: string, snapshot: OpenSnapshot): void {
+  #restartIdleTimer(id: string, snapshot: OpenSnapshot): void {
     snapshot.timer?.cancel();
-    snapshot.timer = this.#clock.setTimer(BACKUP_IDLE_MS, () => this.close(id));
+    snapshot.timer = this.#clock.setTimer(BACKUP_IDLE_TIMEOUT_MS, () => this.close(id));
   }
 }
 
@@ -87,7 +87,7 @@ class OpenSnapshot {
   #current: Promise<Batch> | undefined;
   #next: Promise<Batch> | undefined;
 
-  constructor(node: TorcNode, share: Share, pool: BufferPool) {
+  constructor(node: TorcNode, share: BackupPartition, pool: BufferPool) {
     this.#node = node;
     this.#snapshot = node.engine.snapshots.take();
     this.#batches = new BatchReader(node, this.#snapshot, pool).batches(share);

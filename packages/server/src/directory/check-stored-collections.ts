@@ -3,22 +3,23 @@ import { assert } from '@torc/base/assert';
 import type { Disk } from '@torc/base/ports/disk';
 import { checkCollectionsIn, type CollectionsReport } from '@torc/node/collector/check-collections';
 import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
-import { TYPED_FILE_VERSION } from '@torc/storage/commit-log/frame';
+import { COLLECTIONS_FORMAT_VERSION } from '@torc/storage/commit-log/frame';
 import { withOfflineRecords } from '@torc/storage/inspect/offline-records';
 import { NativeCompressor } from '../ports/compressor-native.ts';
 import { SystemRandom } from '../ports/random-system.ts';
 
-export interface StoredCollections extends CollectionsReport {
+export interface StoredCollectionsReport extends CollectionsReport {
   /** Whether the directory belongs to a ring member, whose replicas may be incomplete. */
   readonly isMember: boolean;
 }
 
 /** Throws a `DamageError` or a `DiskError` if the records cannot be read. */
-export function checkStoredCollections(disk: Disk): StoredCollections {
+export function checkStoredCollections(disk: Disk): StoredCollectionsReport {
   const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
   const report = withOfflineRecords(ports, (records): CollectionsReport => {
     // A directory raises its version before it stores its first collection.
-    if (records.logVersion < TYPED_FILE_VERSION) return { collections: 0, pages: 0, broken: [], unreachable: [] };
+    if (records.logVersion < COLLECTIONS_FORMAT_VERSION)
+      return { collections: 0, pages: 0, broken: [], unreachable: [] };
     return checkCollectionsIn({
       open: () => records.open(),
       provide: () => assert(false, 'an offline cursor loads its own blocks'),

@@ -19,15 +19,23 @@ import { close, openSync, read, unlinkSync, write, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DiskError } from '@torc/base/errors';
-import { Reserve } from '@torc/storage/reserve';
+import { DiskReserve } from '@torc/storage/disk-reserve';
 import { asDiskError } from '../ports/disk-fs-file.ts';
-import { FsDisk, makeDurably } from '../ports/disk-fs.ts';
-import { codeOf } from '../process/error-code.ts';
-import { guarded, guardText, readText, removeGuard } from './lock-guard.ts';
-import { type Holder, holderText, LOCK_NAME, nameOf, parseHolder, stateOf, thisProcess } from './lock-holder.ts';
-import { BEAT_MS, sightHolder, type Sighting, type Watched } from './lock-watch.ts';
-import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
-import { Tenure } from './tenure.ts';
+import { FsDisk, makeDirectoryDurably } from '../ports/disk-fs.ts';
+import { errorCodeOf } from '../process/error-code.ts';
+import { withTakeoverMutex, readMutexOwner, readTextIfExists, removeMutex } from './takeover-mutex.ts';
+import {
+  type LockHolder,
+  lockFileText,
+  LOCK_FILE_NAME,
+  describeHolder,
+  parseLockFile,
+  holderStateOf,
+  thisProcessAsHolder,
+} from './lock-holder.ts';
+import { HEARTBEAT_INTERVAL_MS, observeHolder, type LockObservation, type LockProbe } from './lock-watch.ts';
+import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
+import { LockGuard } from './directory-lock-guard.ts';
 
 const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), promisify(close)];
 
@@ -42,34 +50,35 @@ const SUPPORTED: readonly NodeJS.Platform[] = ['linux', 'darwin'];
 
 export class DirectoryLock {
   /** Verifies that this process still holds the lock. The disk consults it before every change to a file. */
-  readonly tenure: Tenure;
+  readonly lockGuard: LockGuard;
   readonly #path: string;
   readonly #timer: NodeJS.Timeout;
-  #holder: Holder;
+  #holder: LockHolder;
   #isRenewing = false;
 
-  private constructor(directory: string, holder: Holder) {
-    this.#path = join(directory, LOCK_NAME);
+  private constructor(directory: string, holder: LockHolder) {
+    this.#path = join(directory, LOCK_FILE_NAME);
     this.#holder = holder;
-    this.tenure = new Tenure(directory, holder.nonce);
-    this.#timer = setInterval(() => void this.renew(), BEAT_MS).unref();
+    this.lockGuard = new LockGuard(directory, holder.nonce);
+    this.#timer = setInterval(() => void this.renew(), HEARTBEAT_INTERVAL_MS).unref();
   }
 
   /**
    * Locks a directory, creating it durably if necessary. Throws a `DiskError` with code `busy` if a live process holds
-   * it. If the holder's process is not visible from here, calls `waits` and watches its heartbeat for up to ten
+   * it. If the holder's process is not visible from here, calls `onWait` and watches its heartbeat for up to ten
    * seconds.
    */
-  static async acquire(directory: string, waits?: (holder: Holder) => void): Promise<DirectoryLock> {
+  static async acquire(directory: string, onWait?: (holder: LockHolder) => void): Promise<DirectoryLock> {
     requireSupportedPlatform(directory);
-    makeDurably(directory);
-    const holder = thisProcess(randomBytes(8).toString('hex'));
+    makeDirectoryDurably(directory);
+    const holder = thisProcessAsHolder(randomBytes(8).toString('hex'));
     try {
       for (let tries = 0; tries < MAX_TRIES; tries += 1) {
-        const { text } = await requireDead(directory, LOCK_NAME, waits);
-        if (withRoom(directory, () => take(directory, holder, text))) return new DirectoryLock(directory, holder);
-        const guard = await requireDead(directory, `${LOCK_NAME}.takeover`, waits);
-        if (guard.text !== undefined) removeGuard(directory, guard.text, holder.nonce);
+        const { text } = await requireDead(directory, LOCK_FILE_NAME, onWait);
+        if (retryIfDiskFull(directory, () => take(directory, holder, text)))
+          return new DirectoryLock(directory, holder);
+        const mutex = await requireDead(directory, `${LOCK_FILE_NAME}.takeover`, onWait);
+        if (mutex.text !== undefined) removeMutex(directory, mutex.text, holder.nonce);
       }
     } catch (error: unknown) {
       throw asDiskError(error, directory);
@@ -89,17 +98,17 @@ export class DirectoryLock {
   async renew(): Promise<void> {
     if (this.#isRenewing) return;
     this.#isRenewing = true;
-    const began = this.tenure.now();
+    const began = this.lockGuard.now();
     try {
       const next = { ...this.#holder, beat: (this.#holder.beat ?? 0) + 1 };
-      if (await writeOver(this.#path, next)) {
+      if (await writeHeartbeat(this.#path, next)) {
         this.#holder = next;
-        this.tenure.renewed(began);
-      } else this.tenure.confirm();
+        this.lockGuard.renewed(began);
+      } else this.lockGuard.confirm();
     } catch (error: unknown) {
       // Ignore a lost lock and file system errors here. The lock guard has already reported a lost lock, and the
       // commit log will detect a failing file system.
-      if (!(error instanceof DiskError) && codeOf(error) === '') throw error;
+      if (!(error instanceof DiskError) && errorCodeOf(error) === '') throw error;
     } finally {
       this.#isRenewing = false;
     }
@@ -107,8 +116,8 @@ export class DirectoryLock {
 
   release(): void {
     clearInterval(this.#timer);
-    this.tenure.end();
-    if (parseHolder(readText(this.#path) ?? '')?.nonce === this.#holder.nonce) removeIfThere(this.#path);
+    this.lockGuard.end();
+    if (parseLockFile(readTextIfExists(this.#path) ?? '')?.nonce === this.#holder.nonce) removeIfExists(this.#path);
   }
 }
 
@@ -116,10 +125,11 @@ export class DirectoryLock {
  * Throws a `DiskError` with code `busy` if the directory is locked by a live process in this pid namespace. Does not
  * take the lock.
  */
-export function requireUnused(directory: string): void {
+export function requireUnlocked(directory: string): void {
   try {
-    const holder = parseHolder(readText(join(directory, LOCK_NAME)) ?? '');
-    if (holder !== undefined && stateOf(holder, directory) === 'alive') throw busy(directory, LOCK_NAME, holder);
+    const holder = parseLockFile(readTextIfExists(join(directory, LOCK_FILE_NAME)) ?? '');
+    if (holder !== undefined && holderStateOf(holder, directory) === 'alive')
+      throw busy(directory, LOCK_FILE_NAME, holder);
   } catch (error: unknown) {
     throw asDiskError(error, directory);
   }
@@ -129,12 +139,12 @@ export function requireUnused(directory: string): void {
  * Returns the process that uses a directory, if any, for display. Does not take the lock. Takes a few seconds if the
  * process is not visible from here.
  */
-export async function userOf(directory: string): Promise<Holder | undefined> {
+export async function findLockHolder(directory: string): Promise<LockHolder | undefined> {
   try {
-    return (await sightHolder(watched(directory, LOCK_NAME), false)).alive;
+    return (await observeHolder(lockProbeOf(directory, LOCK_FILE_NAME), false)).alive;
   } catch (error: unknown) {
     // If the lock file cannot be read, report no holder. Errors that are not system errors are rethrown.
-    if (codeOf(error) === '') throw error;
+    if (errorCodeOf(error) === '') throw error;
     return undefined;
   }
 }
@@ -146,39 +156,40 @@ export async function userOf(directory: string): Promise<Holder | undefined> {
 async function requireDead(
   directory: string,
   name: string,
-  waits: ((holder: Holder) => void) | undefined,
-): Promise<Sighting> {
-  const sighting = await sightHolder({ ...watched(directory, name), ...(waits && { waits }) }, true);
-  if (sighting.alive !== undefined) throw busy(directory, name, sighting.alive);
-  return sighting;
+  onWait: ((holder: LockHolder) => void) | undefined,
+): Promise<LockObservation> {
+  const observation = await observeHolder({ ...lockProbeOf(directory, name), ...(onWait && { onWait }) }, true);
+  if (observation.alive !== undefined) throw busy(directory, name, observation.alive);
+  return observation;
 }
 
-function watched(directory: string, name: string): Watched {
+function lockProbeOf(directory: string, name: string): LockProbe {
   return {
-    read: () => (name === LOCK_NAME ? readText(join(directory, LOCK_NAME)) : guardText(directory)),
-    stateOf: (holder) => stateOf(holder, directory),
+    read: () =>
+      name === LOCK_FILE_NAME ? readTextIfExists(join(directory, LOCK_FILE_NAME)) : readMutexOwner(directory),
+    stateOf: (holder) => holderStateOf(holder, directory),
   };
 }
 
-function busy(directory: string, name: string, holder: Holder): DiskError {
-  const how = name === LOCK_NAME ? 'is in use by' : 'is being taken over by';
+function busy(directory: string, name: string, holder: LockHolder): DiskError {
+  const how = name === LOCK_FILE_NAME ? 'is in use by' : 'is being taken over by';
   return new DiskError(
     'busy',
     directory,
-    `${how} ${nameOf(holder)}; stop that process first, or choose another --data. If it is not a Torc node, remove ${join(directory, name)}`,
+    `${how} ${describeHolder(holder)}; stop that process first, or choose another --data. If it is not a Torc node, remove ${join(directory, name)}`,
   );
 }
 
 /**
  * Creates the lock, or replaces the stale lock whose text is `found`. Returns `false` if another process interfered.
  */
-function take(directory: string, holder: Holder, found: string | undefined): boolean {
-  const path = join(directory, LOCK_NAME);
+function take(directory: string, holder: LockHolder, found: string | undefined): boolean {
+  const path = join(directory, LOCK_FILE_NAME);
   let isTaken = false;
-  guarded(directory, holder, () => {
-    if (readText(path) !== found) return;
-    if (found !== undefined) removeIfThere(path);
-    isTaken = created(path, holderText(holder));
+  withTakeoverMutex(directory, holder, () => {
+    if (readTextIfExists(path) !== found) return;
+    if (found !== undefined) removeIfExists(path);
+    isTaken = createExclusively(path, lockFileText(holder));
   });
   return isTaken;
 }
@@ -187,13 +198,13 @@ function take(directory: string, holder: Holder, found: string | undefined): boo
  * Creates the lock file, or returns `false` if it already exists. The caller holds the mutex for changing the lock
  * file, but a process of an earlier release can still create the file without that mutex.
  */
-function created(path: string, text: string): boolean {
+function createExclusively(path: string, text: string): boolean {
   try {
     writeFileSync(path, text, { flag: 'wx' });
     return true;
   } catch (error: unknown) {
-    if (codeOf(error) === 'EEXIST') return false;
-    removeIfThere(path);
+    if (errorCodeOf(error) === 'EEXIST') return false;
+    removeIfExists(path);
     throw error;
   }
 }
@@ -202,12 +213,12 @@ function created(path: string, text: string): boolean {
  * Runs `work`. If the disk is full, frees the reserved disk space and retries. That space is reserved so that a node
  * can still start and delete data.
  */
-function withRoom<T>(directory: string, work: () => T): T {
+function retryIfDiskFull<T>(directory: string, work: () => T): T {
   try {
     return work();
   } catch (error: unknown) {
     const full = asDiskError(error, directory);
-    if (full.code !== 'full' || !new Reserve(new FsDisk(directory), 0).release()) throw full;
+    if (full.code !== 'full' || !new DiskReserve(new FsDisk(directory), 0).release()) throw full;
     return work();
   }
 }
@@ -216,26 +227,26 @@ function withRoom<T>(directory: string, work: () => T): T {
  * Overwrites the lock file with a new heartbeat. Returns `false` if the file names another holder. The file is reopened
  * each time, because network file systems only make changes visible on close and open.
  */
-async function writeOver(path: string, holder: Holder): Promise<boolean> {
-  const bytes = Buffer.from(holderText(holder));
-  const descriptor = withSpareFiles(() => openSync(path, 'r+'));
+async function writeHeartbeat(path: string, holder: LockHolder): Promise<boolean> {
+  const bytes = Buffer.from(lockFileText(holder));
+  const descriptor = withSpareDescriptors(() => openSync(path, 'r+'));
   try {
     const found = Buffer.alloc(bytes.length);
     const { bytesRead } = await readFrom(descriptor, found, 0, found.length, 0);
-    if (parseHolder(found.toString('utf8', 0, bytesRead))?.nonce !== holder.nonce) return false;
+    if (parseLockFile(found.toString('utf8', 0, bytesRead))?.nonce !== holder.nonce) return false;
     await writeTo(descriptor, bytes, 0, bytes.length, 0);
     return true;
   } finally {
     await closeLater(descriptor);
-    keepSpareFiles();
+    refillSpareDescriptors();
   }
 }
 
-function removeIfThere(path: string): void {
+function removeIfExists(path: string): void {
   try {
     unlinkSync(path);
   } catch (error: unknown) {
-    if (codeOf(error) !== 'ENOENT') throw error;
+    if (errorCodeOf(error) !== 'ENOENT') throw error;
   }
 }
 

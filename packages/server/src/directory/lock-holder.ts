@@ -11,9 +11,9 @@
 import { readFileSync, readlinkSync, statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { codeOf, orElse } from '../process/error-code.ts';
+import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
 
-export const LOCK_NAME = 'LOCK';
+export const LOCK_FILE_NAME = 'LOCK';
 
 /** Larger pids are invalid, and `process.kill` would reject them. */
 const MAX_PID = 2 ** 31 - 1;
@@ -26,7 +26,7 @@ const LOCK_BYTES = 512;
 const BEAT_DIGITS = 12;
 const MAX_HOST_LETTERS = 64;
 
-export interface Holder {
+export interface LockHolder {
   readonly pid: number;
   /**
    * The process's start time in clock ticks since boot (field 22 of /proc/<pid>/stat). Empty where there is no /proc.
@@ -50,7 +50,7 @@ export interface Holder {
  */
 export type HolderState = 'alive' | 'dead' | 'elsewhere';
 
-export function thisProcess(nonce: string): Holder {
+export function thisProcessAsHolder(nonce: string): LockHolder {
   return {
     pid: process.pid,
     startTime: startTimeOf(process.pid),
@@ -63,12 +63,12 @@ export function thisProcess(nonce: string): Holder {
 }
 
 /** The pid of the process that uses a directory, or `undefined` if no visible process does. Does not take the lock. */
-export function liveHolder(directory: string): number | undefined {
-  const holder = parseHolder(readOrEmpty(join(directory, LOCK_NAME)));
-  return holder !== undefined && stateOf(holder, directory) === 'alive' ? holder.pid : undefined;
+export function liveHolderPid(directory: string): number | undefined {
+  const holder = parseLockFile(readOrEmpty(join(directory, LOCK_FILE_NAME)));
+  return holder !== undefined && holderStateOf(holder, directory) === 'alive' ? holder.pid : undefined;
 }
 
-export function stateOf(holder: Holder, directory: string): HolderState {
+export function holderStateOf(holder: LockHolder, directory: string): HolderState {
   if (holder.beat === undefined) return isRunning(holder) ? 'alive' : 'dead';
   // If the boot id differs and the file system is local, this machine has rebooted, so the holder is dead. On other
   // file systems, the holder may be running on another machine.
@@ -82,7 +82,7 @@ export function stateOf(holder: Holder, directory: string): HolderState {
 }
 
 /** Describes the holder for messages. Includes the host name if the process is in another container or machine. */
-export function nameOf({ pid, host, pidNamespace: space, bootId: boot }: Holder): string {
+export function describeHolder({ pid, host, pidNamespace: space, bootId: boot }: LockHolder): string {
   const isHere = host === '' || (space === pidNamespace() && boot === bootId());
   return isHere ? `process ${pid}` : `process ${pid} in another container or machine, ${JSON.stringify(host)}`;
 }
@@ -91,13 +91,13 @@ export function nameOf({ pid, host, pidNamespace: space, bootId: boot }: Holder)
  * Returns the content of the lock file. Versions of Torc that predate the heartbeat counter use only its first four
  * fields.
  */
-export function holderText({ beat = 0, ...holder }: Holder): string {
+export function lockFileText({ beat = 0, ...holder }: LockHolder): string {
   const text = JSON.stringify({ ...holder, beat: String(beat).padStart(BEAT_DIGITS, '0') });
   return `${text}${' '.repeat(Math.max(0, LOCK_BYTES - 1 - Buffer.byteLength(text)))}\n`;
 }
 
 /** Returns `undefined` for an invalid file, such as one emptied or torn by a power loss. */
-export function parseHolder(text: string): Holder | undefined {
+export function parseLockFile(text: string): LockHolder | undefined {
   try {
     const stored = JSON.parse(text) as Stored;
     const { pid, host = '', pidNamespace: space = '', beat } = stored;
@@ -117,15 +117,15 @@ export function parseHolder(text: string): Holder | undefined {
   }
 }
 
-type Stored = Readonly<Partial<Record<keyof Holder, unknown>>>;
+type Stored = Readonly<Partial<Record<keyof LockHolder, unknown>>>;
 
-function isRunning(holder: Holder): boolean {
+function isRunning(holder: LockHolder): boolean {
   try {
     process.kill(holder.pid, 0);
   } catch (error: unknown) {
-    if (codeOf(error) === 'ESRCH') return false;
+    if (errorCodeOf(error) === 'ESRCH') return false;
     // EPERM means that the process exists, but belongs to another user.
-    if (codeOf(error) !== 'EPERM') throw error;
+    if (errorCodeOf(error) !== 'EPERM') throw error;
   }
   const startTime = startTimeOf(holder.pid);
   if (startTime === '' || holder.startTime === '') return true;
@@ -143,7 +143,7 @@ function bootId(): string {
 }
 
 function pidNamespace(): string {
-  return orElse('', () => readlinkSync('/proc/self/ns/pid').replaceAll(/\D/g, ''));
+  return fallbackOnSystemError('', () => readlinkSync('/proc/self/ns/pid').replaceAll(/\D/g, ''));
 }
 
 /**
@@ -154,9 +154,9 @@ const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([
 ]);
 
 function isOnThisMachine(directory: string): boolean {
-  return orElse(false, () => bootId() !== '' && LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type));
+  return fallbackOnSystemError(false, () => bootId() !== '' && LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type));
 }
 
 function readOrEmpty(path: string): string {
-  return orElse('', () => readFileSync(path, 'utf8'));
+  return fallbackOnSystemError('', () => readFileSync(path, 'utf8'));
 }

@@ -1,10 +1,10 @@
 /** Formats certificate expiry. */
 import { countText } from '@torc/base/quantity-text';
 import type { Status } from '../status.ts';
-import { WARNING_DAYS } from '../tls/expiry.ts';
+import { EXPIRY_WARNING_DAYS } from '../tls/expiry.ts';
 
 /** Days until the node's certificate or its CA certificate expires, whichever is first; `undefined` without TLS. */
-export function certificateCell({ tls }: Status): string | undefined {
+export function certificateExpiryText({ tls }: Status): string | undefined {
   if (tls === undefined) return undefined;
   const days = Math.min(tls.certificateDays, tls.authorityDays ?? Infinity);
   return days < 0 ? 'expired' : countText(days, 'day');
@@ -16,7 +16,7 @@ export function certificateProblems(node: string, { tls }: Status): string[] {
     ['CA certificate', tls?.authorityDays],
   ] as const;
   return files.flatMap(([what, days = Infinity]) => {
-    if (days >= WARNING_DAYS) return [];
+    if (days >= EXPIRY_WARNING_DAYS) return [];
     const when = days < 0 ? 'has expired' : `expires in ${countText(days, 'day')}`;
     return [`the ${what} of ${node} ${when}: replace the files; the node reloads them automatically`];
   });

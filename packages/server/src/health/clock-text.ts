@@ -1,22 +1,22 @@
 /** Clock problems: skew between members, and a system clock that was set back. */
-import { certainlyAheadMs, CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
+import { provenSkewMs, CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
 import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
-import type { AskedStatus } from './cluster-view.ts';
+import type { PolledStatus } from './cluster-view.ts';
 
 const MORE = 'docs/operating/runbook.md, Clocks';
 
 /** Compares a member's clock with that of `first`, the node that the command connected to. */
-export function clockProblem(
+export function clockSkewProblem(
   node: string,
-  { clock }: AskedStatus,
+  { clock }: PolledStatus,
   first: string,
-  answer: AskedStatus | AskError | undefined,
+  answer: PolledStatus | AskError | undefined,
 ): readonly string[] {
   if (clock === undefined || answer === undefined || answer instanceof AskError || answer.clock === undefined)
     return [];
-  const aheadMs = certainlyAheadMs(clock, answer.clock);
-  if (Math.abs(aheadMs) < CLOCKS_DIFFER_MS) return [];
+  const aheadMs = provenSkewMs(clock, answer.clock);
+  if (Math.abs(aheadMs) < CLOCK_SKEW_WARNING_MS) return [];
   const side = aheadMs > 0 ? 'ahead of' : 'behind';
   const seconds = (Math.abs(aheadMs) / 1000).toFixed(1);
   return [
@@ -24,8 +24,8 @@ export function clockProblem(
   ];
 }
 
-export function setBackProblem(node: string, { clockAheadMs = 0 }: Status): readonly string[] {
-  if (clockAheadMs < CLOCKS_DIFFER_MS) return [];
+export function clockSetBackProblem(node: string, { clockAheadMs = 0 }: Status): readonly string[] {
+  if (clockAheadMs < CLOCK_SKEW_WARNING_MS) return [];
   const seconds = (clockAheadMs / 1000).toFixed(1);
   return [`${node} expires keys ${seconds} s ahead of its system clock, because that clock was set back (${MORE})`];
 }

@@ -1,25 +1,25 @@
 /** The status of every member of a ring, as collected by `torc status` or by the live page. */
-import type { ClockReading } from '@torc/base/clock-reading';
+import type { ClockOffset } from '@torc/base/clock-offset';
 import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
 
-export interface AskedStatus extends Status {
+export interface PolledStatus extends Status {
   /** The node's clock compared with the caller's. Absent if the node runs an older release. */
-  readonly clock?: ClockReading;
+  readonly clock?: ClockOffset;
 }
 
-export type Ring = NonNullable<Status['ring']>;
+export type ReportedRing = NonNullable<Status['ring']>;
 
 export interface ClusterView {
   /** The ring as reported by the node that was asked first. */
-  readonly ring: Ring;
+  readonly ring: ReportedRing;
   readonly places: NonNullable<Status['places']>;
   /** Each member's own status, or the error from requesting it, by member name. */
-  readonly answers: ReadonlyMap<string, AskedStatus | AskError>;
+  readonly answers: ReadonlyMap<string, PolledStatus | AskError>;
 }
 
 /** Merges the leaders reported by all members. A member's report that it leads a partition itself takes precedence. */
-export function withLeaders({ ring, answers }: ClusterView): Ring {
+export function mergeReportedLeaders({ ring, answers }: ClusterView): ReportedRing {
   const statuses = [...answers.values()].flatMap((answer) =>
     answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
   );

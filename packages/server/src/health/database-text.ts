@@ -12,7 +12,7 @@ const LIMITING_SHARE = 0.5;
 const MIN_BYTES: number = 1024 * 1024;
 const MIN_ACCESSES_PER_SECOND = 100;
 
-export function closedProblems(closed: readonly number[]): string[] {
+export function closedDatabaseProblems(closed: readonly number[]): string[] {
   if (closed.length === 0) return [];
   return [
     `database ${databaseListText(closed)} rejects commands while its layout changes: if this persists, repeat torc db shard or torc db unshard`,
@@ -20,7 +20,7 @@ export function closedProblems(closed: readonly number[]): string[] {
 }
 
 /** Reports each unsharded database that could not double in size on this node's disk. */
-export function outgrowingProblems(node: string, { ring }: Status): string[] {
+export function databaseSizeProblems(node: string, { ring }: Status): string[] {
   const { unsharded = [], freeBytes = null } = ring?.databases ?? {};
   if (freeBytes === null) return [];
   return unsharded
@@ -35,9 +35,9 @@ export function outgrowingProblems(node: string, { ring }: Status): string[] {
  * Reports each unsharded database that keeps the ring from using all of its nodes. That needs more nodes than
  * replicas, because until then every node stores every key.
  */
-export function limitingNotes({ ring, answers }: ClusterView): string[] {
-  const copies = ring.classes.find(({ name }) => name === UNSHARDED_CLASS)?.copies ?? Infinity;
-  if (ring.members.length <= copies) return [];
+export function unshardedBottleneckNotes({ ring, answers }: ClusterView): string[] {
+  const replicaCount = ring.classes.find(({ name }) => name === UNSHARDED_CLASS)?.copies ?? Infinity;
+  if (ring.members.length <= replicaCount) return [];
   const statuses = [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));
   const stored = statuses.flatMap((status) => status.ring?.databases?.unsharded ?? []);
   const accesses = statuses.flatMap((status) => status.ring?.databases?.accesses ?? []);
@@ -52,7 +52,7 @@ export function limitingNotes({ ring, answers }: ClusterView): string[] {
     ];
     if (shares.length === 0) return [];
     return [
-      `the unsharded database ${db} limits the ring: it has ${shares.join(' and ')}, but uses only ${copies} of ${ring.members.length} nodes, so more nodes cannot help; torc db shows whether torc db shard ${db} is safe`,
+      `the unsharded database ${db} limits the ring: it has ${shares.join(' and ')}, but uses only ${replicaCount} of ${ring.members.length} nodes, so more nodes cannot help; torc db shows whether torc db shard ${db} is safe`,
     ];
   });
 }

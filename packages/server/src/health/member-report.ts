@@ -3,11 +3,11 @@
  * its fields may be added to, but not changed.
  */
 import type { ServerInfo } from '../admin/server-info.ts';
-import { type Sizes, statusOf } from '../admin/info/status.ts';
-import { verdictText } from '../autoscale/verdict-text.ts';
-import { orElse } from '../process/error-code.ts';
+import { type MemoryAndDiskUsage, statusOf } from '../admin/info/status.ts';
+import { decisionText } from '../autoscale/decision-text.ts';
+import { fallbackOnSystemError } from '../process/error-code.ts';
 import type { Status } from '../status.ts';
-import type { AskedStatus } from './cluster-view.ts';
+import type { PolledStatus } from './cluster-view.ts';
 
 const HOT_KEYS = 32;
 const SLOW_COMMANDS = 8;
@@ -33,10 +33,10 @@ export interface MemberReport {
 }
 
 export interface ReportDetails {
-  readonly status: AskedStatus;
+  readonly status: PolledStatus;
   /** The number of partitions that wait for a repair. */
   readonly queuedRepairs: number;
-  /** Entries of the hot key sketch, hottest first. `keyNamed` decodes their names. */
+  /** Entries of the hot key sketch, hottest first. `parseSketchKey` decodes their names. */
   readonly hotKeys: readonly { readonly name: string; readonly perSecond: number }[];
   /** Newest first. `args` are the first few arguments, with one character per byte. */
   readonly slowCommands: readonly {
@@ -49,9 +49,9 @@ export interface ReportDetails {
   readonly decisions?: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
-export class Reporter {
+export class MemberReporter {
   readonly #info: ServerInfo;
-  #sizes: Sizes = { diskBytes: 0, residentBytes: 0 };
+  #sizes: MemoryAndDiskUsage = { diskBytes: 0, residentBytes: 0 };
   #diskMeasuredMs = Number.NEGATIVE_INFINITY;
 
   constructor(info: ServerInfo) {
@@ -79,7 +79,7 @@ export class Reporter {
     const isDue = nowMs - this.#diskMeasuredMs >= DISK_MAX_AGE_MS;
     if (isDue) this.#diskMeasuredMs = nowMs;
     // Both figures come from files. A lack of descriptors, or a folder deleted meanwhile, must not stop the node.
-    this.#sizes = orElse(this.#sizes, () => ({
+    this.#sizes = fallbackOnSystemError(this.#sizes, () => ({
       diskBytes: isDue ? this.#info.diskBytes() : this.#sizes.diskBytes,
       residentBytes: this.#info.residentBytes(),
     }));
@@ -98,14 +98,14 @@ export class Reporter {
         args: args.slice(0, SLOW_ARGS).map((arg) => Buffer.from(arg).toString('latin1')),
         hasMoreArgs: args.length > SLOW_ARGS,
       })),
-      ...(decisions && { decisions: decisions.map((one) => ({ timeMs: one.timeMs, text: verdictText(one) })) }),
+      ...(decisions && { decisions: decisions.map((one) => ({ timeMs: one.timeMs, text: decisionText(one) })) }),
     };
   }
 }
 
 /** Returns the function that answers peers' requests for this node's report. */
-export function reportSource(info: ServerInfo): (isDetailed: boolean) => Uint8Array {
-  const reporter = new Reporter(info);
+export function reportRequestHandler(info: ServerInfo): (isDetailed: boolean) => Uint8Array {
+  const reporter = new MemberReporter(info);
   return (isDetailed) => {
     const report = reporter.report(isDetailed);
     const { details } = report;

@@ -3,12 +3,12 @@ import { countText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
-import { clockProblem, setBackProblem } from './clock-text.ts';
-import type { ClusterView, Ring } from './cluster-view.ts';
-import { closedProblems, outgrowingProblems } from './database-text.ts';
+import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
+import type { ClusterView, ReportedRing } from './cluster-view.ts';
+import { closedDatabaseProblems, databaseSizeProblems } from './database-text.ts';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
-export function problemsOf({ ring, answers }: ClusterView): string[] {
+export function ringProblems({ ring, answers }: ClusterView): string[] {
   const problems: string[] = [];
   for (const { node, isUp, fillingSeats } of ring.members) {
     const answer = answers.get(node);
@@ -42,23 +42,30 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
         `${node} is at topology epoch ${answer.ring.epoch}, but ${ring.node} is at ${ring.epoch}: wait for the change to propagate`,
       );
     problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
-    problems.push(...outgrowingProblems(node, answer));
-    problems.push(...setBackProblem(node, answer), ...clockProblem(node, answer, ring.node, answers.get(ring.node)));
+    problems.push(...databaseSizeProblems(node, answer));
+    problems.push(
+      ...clockSetBackProblem(node, answer),
+      ...clockSkewProblem(node, answer, ring.node, answers.get(ring.node)),
+    );
   }
-  return [...problems, ...ring.members.flatMap(silenceProblem), ...closedProblems(ring.databases?.closed ?? [])];
+  return [
+    ...problems,
+    ...ring.members.flatMap(downMemberProblem),
+    ...closedDatabaseProblems(ring.databases?.closed ?? []),
+  ];
 }
 
-export function aloneProblems(status: Status): string[] {
+export function standaloneProblems(status: Status): string[] {
   const { engine } = status;
   return [
     ...(engine.isDiskFull ? ['the disk is full: free some space; reads and deletes still work'] : []),
     ...(engine.damagedRanges > 0 ? ['some key ranges are damaged: stop the node and run torc fsck'] : []),
-    ...setBackProblem('the node', status),
+    ...clockSetBackProblem('the node', status),
     ...certificateProblems('the node', status),
   ];
 }
 
-function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Ring): string[] {
+function leaderProblems(node: string, leaders: ReportedRing['leaders'], { members }: ReportedRing): string[] {
   if (leaders === undefined) return [];
   const { behind, differing = {}, leaderless } = leaders;
   // List lagging followers only if they are up. A member that is down is already reported as a separate problem.
@@ -82,7 +89,7 @@ function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Rin
 type MemberStatus = NonNullable<Status['ring']>['members'][number];
 
 /** Reports a member that gossip has marked down, and how long it has been unreachable. */
-export function silenceProblem({ node, gossip }: MemberStatus): string[] {
+export function downMemberProblem({ node, gossip }: MemberStatus): string[] {
   if (gossip?.health !== 'down') return [];
   // The duration is only a lower bound, because the node that measured it may have started after the member became
   // unreachable.

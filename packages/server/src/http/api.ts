@@ -5,13 +5,13 @@ import type { HttpApp } from './context.ts';
 import { addKeyRoutes } from './keys/key-routes.ts';
 import { addScanRoute } from './keys/scan-route.ts';
 import { jsonResponse } from './responses.ts';
-import { describeErrors } from './route.ts';
+import { registerErrorResponses } from './route.ts';
 
-export function addApi(app: HttpApp, table: CommandTable, version: string): void {
+export function addApiRoutes(app: HttpApp, table: CommandTable, version: string): void {
   addKeyRoutes(app);
   addScanRoute(app);
   addCommandRoutes(app, table);
-  describeErrors(app);
+  registerErrorResponses(app);
   app.openAPIRegistry.registerComponent('securitySchemes', 'basic', { type: 'http', scheme: 'basic' });
   app.openAPIRegistry.registerComponent('securitySchemes', 'bearer', {
     type: 'http',

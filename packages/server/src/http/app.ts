@@ -1,10 +1,10 @@
 /** Assembles the routes of the HTTP interface. */
 import { OpenAPIHono } from '@hono/zod-openapi';
-import { addApi } from './api.ts';
+import { addApiRoutes } from './api.ts';
 import type { HttpApp, HttpContext, HttpEnv } from './context.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
-import { mountPage } from './page/routes.ts';
+import { addLivePageRoutes } from './page/routes.ts';
 import { errorResponse } from './responses.ts';
 
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
@@ -13,8 +13,8 @@ const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
 export function createApp(context: HttpContext, failed: (error: unknown) => Response): HttpApp {
   // Match the path as it was sent, because decoding it or resolving its dot segments would change the key in it.
   const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options as { env: Exchange }).env.path });
-  addApi(app, context.info.table, context.info.version);
-  mountPage(app, context);
+  addApiRoutes(app, context.info.table, context.info.version);
+  addLivePageRoutes(app, context);
   app.notFound(({ env }) => unmatched(app, env.path));
   app.onError(failed);
   return app;

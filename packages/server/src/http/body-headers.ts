@@ -9,7 +9,7 @@ import { HttpError } from './http-error.ts';
 const CHARSET = /;\s*charset="?([^";\s]+)/i;
 
 /** Throws an `HttpError` unless the bytes that Node.js delivers are the whole content, without any coding. */
-export function requirePlainBody(headers: IncomingHttpHeaders): void {
+export function requireUnencodedBody(headers: IncomingHttpHeaders): void {
   // RFC 9112, section 6.1. Node.js removes only the chunked coding.
   if (hasOtherCoding(headers['transfer-encoding'], 'chunked')) {
     throw new HttpError(

@@ -1,15 +1,15 @@
 /** Runs commands for one authenticated request, with the rights of its user. It is valid until the response ends. */
 import type { ServerResponse } from 'node:http';
-import { CommandNeeds } from '@torc/commands/acl/command-needs';
+import { CommandPermissions } from '@torc/commands/acl/command-permissions';
 import { argsFrom } from '@torc/commands/args';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { useDefaultLevels } from '../resp/connection/new-session.ts';
 import type { Args } from './command-link.ts';
-import { commandOf } from './command-lookup.ts';
+import { lookUpCommand } from './command-lookup.ts';
 import type { HttpConnection } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
 
-export interface Scope {
+export interface CommandScope {
   /** Default: 0. Another database needs the right to run SELECT. */
   readonly db?: number | undefined;
   /** The consistency level of reads and writes. It needs the right to run TORC.LEVEL. Default: that of the node. */
@@ -40,28 +40,28 @@ export class Caller {
   }
 
   /** Whether the user's current rights allow the command in database 0. Nothing is run or logged. */
-  may(args: Args): boolean {
+  mayRun(args: Args): boolean {
     const { info, session } = this.#connection;
-    const command = commandOf(info.table, args);
+    const command = lookUpCommand(info.table, args);
     if (command === undefined || session.account === undefined || !this.#isCurrent()) return false;
     const words = argsFrom(args.map((arg) => Buffer.from(arg)));
-    return session.account.rights.denial(new CommandNeeds(command, words, 0)) === undefined;
+    return session.account.rights.denial(new CommandPermissions(command, words, 0)) === undefined;
   }
 
   /** Resolves with the command's RESP2 reply. An error reply rejects as an `HttpError`. */
-  async run(args: Args, scope?: Scope): Promise<Reply> {
+  async run(args: Args, scope?: CommandScope): Promise<Reply> {
     const [reply = null] = await this.pipeline([args], scope);
     if (reply instanceof ErrorReply) throw HttpError.from(reply);
     return reply;
   }
 
   /** Runs the commands in order, and resolves with their replies, including error replies. */
-  pipeline(commands: readonly Args[], scope?: Scope): Promise<Reply[]> {
+  pipeline(commands: readonly Args[], scope?: CommandScope): Promise<Reply[]> {
     return commands.length === 0 ? Promise.resolve([]) : this.#enqueue(setupOf(scope), commands);
   }
 
   /** Runs the commands between MULTI and EXEC, and resolves with their replies. Rejects if EXEC fails. */
-  async transaction(commands: readonly Args[], scope?: Scope): Promise<readonly Reply[]> {
+  async transaction(commands: readonly Args[], scope?: CommandScope): Promise<readonly Reply[]> {
     const replies = await this.#enqueue([...setupOf(scope), ['MULTI']], [...commands, ['EXEC']]);
     const outcome = replies.at(-1);
     if (!(outcome instanceof ErrorReply)) return outcome as readonly Reply[];
@@ -102,7 +102,7 @@ export class Caller {
   }
 }
 
-function setupOf({ db = 0, level }: Scope = {}): Args[] {
+function setupOf({ db = 0, level }: CommandScope = {}): Args[] {
   const setup: Args[] = [];
   if (db !== 0) setup.push(['SELECT', String(db)]);
   if (level !== undefined) setup.push(['TORC.LEVEL', 'READ', level, 'WRITE', level]);

@@ -21,7 +21,7 @@ export type Args = readonly (string | Uint8Array)[];
 
 export interface LinkListener {
   /** Reports the size of the replies that wait for the rest of their batch. */
-  holds(bytes: number): void;
+  onBufferedBytes(bytes: number): void;
   /** Called when the link takes no more commands. */
   ended(): void;
 }
@@ -108,10 +108,10 @@ export class CommandLink extends EventEmitter implements ClientSocket {
         ),
       );
     }
-    if (batch.replies.length < batch.count) return this.#listener.holds(batch.bytes);
+    if (batch.replies.length < batch.count) return this.#listener.onBufferedBytes(batch.bytes);
     this.#batch = undefined;
     if (batch.bytes > KEPT_DECODER_BYTES) this.#decoder = undefined;
-    this.#listener.holds(0);
+    this.#listener.onBufferedBytes(0);
     batch.resolve(batch.replies);
   }
 
@@ -130,7 +130,7 @@ export class CommandLink extends EventEmitter implements ClientSocket {
     this.#batch?.reject(new HttpError('UNKNOWN', 'the connection was closed before all commands had replied'));
     this.#batch = undefined;
     this.#decoder = undefined;
-    this.#listener.holds(0);
+    this.#listener.onBufferedBytes(0);
     this.#listener.ended();
   }
 

@@ -5,7 +5,7 @@ import type { CommandTable } from '@torc/commands/table/command-table';
 import type { Args } from './command-link.ts';
 
 /** Matches names exactly as `dispatch` does. Returns `undefined` for an unknown command or subcommand. */
-export function commandOf(table: CommandTable, [name = '', word]: Args): Command | undefined {
+export function lookUpCommand(table: CommandTable, [name = '', word]: Args): Command | undefined {
   const bytes = Buffer.from(name);
   const base = table.find(bytes, 0, bytes.length);
   if (base?.subcommands === undefined || word === undefined) return base;

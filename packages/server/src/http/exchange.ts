@@ -1,6 +1,6 @@
 /** One request and its response. Routes receive it as `c.env`. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { requirePlainBody, requireUtf8 } from './body-headers.ts';
+import { requireUnencodedBody, requireUtf8 } from './body-headers.ts';
 import { Caller } from './caller.ts';
 import type { HttpConnection } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
@@ -47,7 +47,7 @@ export class Exchange {
    * `HttpError`.
    */
   async body(): Promise<Buffer> {
-    requirePlainBody(this.incoming.headers);
+    requireUnencodedBody(this.incoming.headers);
     return this.#connection.body(this.incoming);
   }
 

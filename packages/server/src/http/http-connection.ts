@@ -13,7 +13,7 @@ import type { ServerInfo } from '../admin/server-info.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
 import type { ConnectionHost } from '../resp/connection/connection-host.ts';
-import { type BufferHolder, HeldShare } from '../resp/connection/held-memory.ts';
+import { type BufferOwner, BufferUsage } from '../resp/connection/buffer-memory-limit.ts';
 import { CommandLink } from './command-link.ts';
 import { HttpError } from './http-error.ts';
 import { MAX_BODY_BYTES, MAX_QUEUED_REQUESTS } from './limits.ts';
@@ -22,7 +22,7 @@ import { Login } from './login.ts';
 /** Resolves when the whole response has been handed to the socket. */
 export type RequestListener = (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
 
-export class HttpConnection implements BufferHolder {
+export class HttpConnection implements BufferOwner {
   readonly info: ServerInfo;
   readonly session: Session;
   readonly link: CommandLink;
@@ -34,8 +34,8 @@ export class HttpConnection implements BufferHolder {
   readonly #resp: Connection;
   readonly #listener: RequestListener;
   readonly #queue: ServerResponse[] = [];
-  readonly #held: HeldShare<BufferHolder>;
-  readonly #unsent: HeldShare<BufferHolder>;
+  readonly #held: BufferUsage<BufferOwner>;
+  readonly #unsent: BufferUsage<BufferOwner>;
   #cancellation: AbortController | undefined;
   #failBody: ((error: HttpError) => void) | undefined;
 
@@ -49,9 +49,12 @@ export class HttpConnection implements BufferHolder {
     this.#host = host;
     this.#socket = socket;
     this.#listener = listener;
-    this.#held = new HeldShare(host.unfinished, this);
-    this.#unsent = new HeldShare(host.unsent, this);
-    this.link = new CommandLink(socket, { holds: (bytes) => this.#held.set(bytes, true), ended: () => this.#ended() });
+    this.#held = new BufferUsage(host.inputMemory, this);
+    this.#unsent = new BufferUsage(host.outputMemory, this);
+    this.link = new CommandLink(socket, {
+      onBufferedBytes: (bytes) => this.#held.set(bytes, true),
+      ended: () => this.#ended(),
+    });
     this.#resp = connect(this.link);
     this.session = this.#resp.session;
     this.session.isHttp = true;
@@ -98,14 +101,14 @@ export class HttpConnection implements BufferHolder {
   }
 
   dropInput(): void {
-    this.#host.onCut(this.#resp, 'half-sent', this.#held.bytes);
+    this.#host.onEvicted(this.#resp, 'half-sent', this.#held.bytes);
     const cause = 'other clients needed the memory of this unfinished request';
     if (this.#failBody !== undefined) this.#failBody(new HttpError('OOM', `${cause}: send it again without pausing`));
     else this.link.abort(new HttpError('UNKNOWN', `${cause}, and some of its commands have run`));
   }
 
   dropOutput(): boolean {
-    this.#host.onCut(this.#resp, 'not-reading', this.#unsent.bytes);
+    this.#host.onEvicted(this.#resp, 'not-reading', this.#unsent.bytes);
     this.#unsent.set(0, false);
     this.link.destroy();
     return true;

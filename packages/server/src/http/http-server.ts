@@ -8,22 +8,22 @@ import type { Duplex } from 'node:stream';
 import { getRequestListener, RequestError } from '@hono/node-server';
 import { LogThrottle } from '../log/log-throttle.ts';
 import type { NodeLog } from '../log/node-log.ts';
-import type { Observed } from '../metrics/observation.ts';
+import type { MetricSources } from '../metrics/metrics-snapshot.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
-import { codeOf } from '../process/error-code.ts';
+import { errorCodeOf } from '../process/error-code.ts';
 import type { ClientProtocol } from '../resp/client-protocol.ts';
 import type { Connection } from '../resp/connection.ts';
-import { endSlowly } from '../resp/connection/end-slowly.ts';
+import { lingeringClose } from '../resp/connection/lingering-close.ts';
 import type { RespServer } from '../resp/resp-server.ts';
 import { createApp } from './app.ts';
 import { Exchange } from './exchange.ts';
 import { HttpConnection, type RequestListener } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
 import { HttpPortError } from './http-port-error.ts';
-import { isDirectRead, readDirectly } from './keys/direct-read.ts';
+import { isFastPathGet, serveFastPathGet } from './keys/fast-path-get.ts';
 import { HEADERS_TIMEOUT_MS, IDLE_TIMEOUT_MS, MAX_HEADER_BYTES, REQUEST_TIMEOUT_MS } from './limits.ts';
 import { OriginGuard } from './origin-guard.ts';
-import { errorMessage, errorResponse, sendError } from './responses.ts';
+import { rawErrorResponse, errorResponse, sendError } from './responses.ts';
 
 export interface HttpOptions {
   /** 0 picks a free port. */
@@ -36,7 +36,7 @@ export interface HttpOptions {
 const TIMEOUT_CHECK_MS = 1000;
 
 export class HttpServer implements ClientProtocol {
-  readonly refusal: string = errorMessage(
+  readonly refusal: string = rawErrorResponse(
     new HttpError('OVERLOADED', 'max number of clients reached: reuse connections, or raise --max-connections'),
   );
   readonly #resp: RespServer;
@@ -49,11 +49,11 @@ export class HttpServer implements ClientProtocol {
   readonly #closing = new AbortController();
   #port = 0;
 
-  private constructor(resp: RespServer, observed: Observed, log: NodeLog, hosts: readonly string[]) {
+  private constructor(resp: RespServer, observed: MetricSources, log: NodeLog, hosts: readonly string[]) {
     this.#resp = resp;
     this.#log = log;
     this.#throttle = new LogThrottle(() => resp.clock.monotonicMs());
-    const failed = (error: unknown): Response => errorResponse(this.#explain(error));
+    const failed = (error: unknown): Response => errorResponse(this.#toHttpError(error));
     const app = createApp({ info: resp.info, observed, closing: this.#closing.signal }, failed);
     this.#guard = new OriginGuard(hosts);
     this.#framework = getRequestListener(
@@ -75,7 +75,12 @@ export class HttpServer implements ClientProtocol {
     this.#server.emit('listening');
   }
 
-  static async open(resp: RespServer, observed: Observed, log: NodeLog, options: HttpOptions): Promise<HttpServer> {
+  static async open(
+    resp: RespServer,
+    observed: MetricSources,
+    log: NodeLog,
+    options: HttpOptions,
+  ): Promise<HttpServer> {
     const server = new HttpServer(resp, observed, log, options.hosts);
     server.#port = await resp.listenFor(server, options.port).catch((error: unknown) => {
       server.close();
@@ -102,9 +107,11 @@ export class HttpServer implements ClientProtocol {
   readonly #respond: RequestListener = async (incoming, outgoing) => {
     try {
       this.#guard.check(incoming);
-      await (isDirectRead(incoming) ? readDirectly(this.#exchangeOf(outgoing)) : this.#framework(incoming, outgoing));
+      await (isFastPathGet(incoming)
+        ? serveFastPathGet(this.#exchangeOf(outgoing))
+        : this.#framework(incoming, outgoing));
     } catch (error) {
-      const explained = this.#explain(error);
+      const explained = this.#toHttpError(error);
       if (outgoing.headersSent) outgoing.destroy();
       else sendError(outgoing, explained);
     }
@@ -125,11 +132,11 @@ export class HttpServer implements ClientProtocol {
     // If a complete request awaits its response, the client would take the error for that response.
     if (!socket.writable || current?.headersSent === true || current?.req.complete === true)
       return void socket.destroy();
-    socket.write(errorMessage(protocolError(codeOf(error))));
-    endSlowly(socket);
+    socket.write(rawErrorResponse(protocolError(errorCodeOf(error))));
+    lingeringClose(socket);
   }
 
-  #explain(error: unknown): HttpError {
+  #toHttpError(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
     if (error instanceof RequestError) {
       return new HttpError('ERR', 'invalid Host header or URL: a path must not contain a backslash or a dot segment');

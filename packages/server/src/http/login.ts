@@ -39,7 +39,7 @@ export class Login {
     const { name, password } = credentialsOf(authorization);
     if (!access.logIn(session, name, password)) {
       access.begin(session);
-      return access.delayOf(session, name, password) ?? Promise.resolve();
+      return access.failedLoginDelay(session, name, password) ?? Promise.resolve();
     }
     this.#accepted = { header, user: session.account?.user };
     return undefined;

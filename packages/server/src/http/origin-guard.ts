@@ -10,7 +10,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { hostOf } from '../net/endpoint.ts';
+import { normalizeHost } from '../net/endpoint.ts';
 import { HttpError } from './http-error.ts';
 
 export class OriginGuard {
@@ -34,7 +34,7 @@ export class OriginGuard {
   }
 
   #checkHost(host: string): void {
-    const name = hostOf(host.replace(/:\d{1,5}$/, ''));
+    const name = normalizeHost(host.replace(/:\d{1,5}$/, ''));
     if (name === undefined || (isIP(name) === 0 && !this.#names.has(name))) {
       throw new HttpError(
         'HOST',

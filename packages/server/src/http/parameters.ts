@@ -1,12 +1,12 @@
 /** Parses the parameters in URLs, and defines those that several routes share. */
 import { z } from '@hono/zod-openapi';
-import { MAX_REPLICAS, NAMED_LEVELS } from '@torc/base/level';
+import { MAX_REPLICAS, NAMED_LEVELS } from '@torc/base/consistency-level';
 import { HttpError } from './http-error.ts';
 
 const DATABASES = 16;
 const LEVELS = [...NAMED_LEVELS, ...Array.from({ length: MAX_REPLICAS }, (_, index) => String(index + 1))];
 
-export const DB: z.ZodType<number> = numeric(
+export const DB_PARAMETER: z.ZodType<number> = numericParameter(
   z
     .int()
     .min(0)
@@ -16,12 +16,12 @@ export const DB: z.ZodType<number> = numeric(
   example: 1,
 });
 
-export const LEVEL: z.ZodType<string> = z
+export const LEVEL_PARAMETER: z.ZodType<string> = z
   .enum(LEVELS)
   .meta({ description: "The consistency level. Default: the ring's.", example: 'strict' });
 
 /** Reads a parameter as a decimal number. `z.coerce` would also accept an empty or hexadecimal text. */
-export function numeric(schema: z.ZodNumber): z.ZodType<number> {
+export function numericParameter(schema: z.ZodNumber): z.ZodType<number> {
   return z.preprocess((text) => (/^\d+(\.\d+)?$/.test(String(text)) ? Number(text) : text), schema);
 }
 
@@ -34,11 +34,14 @@ export function parseQuery<Values>(schema: z.ZodType<Values>, query: string): Va
     if (values.has(name)) throw new HttpError('ERR', `the parameter ${JSON.stringify(name)} is repeated`);
     values.set(name, rest.join('='));
   }
-  return validate(schema, Object.fromEntries(values));
+  return validateParameters(schema, Object.fromEntries(values));
 }
 
 /** Throws an `HttpError` that names the first invalid parameter. */
-export function validate<Values>(schema: z.ZodType<Values>, values: Readonly<Record<string, string>>): Values {
+export function validateParameters<Values>(
+  schema: z.ZodType<Values>,
+  values: Readonly<Record<string, string>>,
+): Values {
   const parsed = schema.safeParse(values);
   if (parsed.success) return parsed.data;
   const [{ path, message } = { path: [], message: '' }] = parsed.error.issues;

@@ -5,28 +5,31 @@ import type { HttpError } from './http-error.ts';
 export type HeaderFields = Record<string, string>;
 
 /** Forbids browsers to guess a response's type, to give it to a page of another origin, and to cache it. */
-export const SAFE_HEADERS: Readonly<HeaderFields> = {
+export const SECURITY_HEADERS: Readonly<HeaderFields> = {
   'x-content-type-options': 'nosniff',
   'cross-origin-resource-policy': 'same-origin',
   'cache-control': 'no-store',
 };
 
 export function valueHeaders({ length }: Uint8Array, etag: string): HeaderFields {
-  return { 'content-type': 'application/octet-stream', 'content-length': String(length), etag, ...SAFE_HEADERS };
+  return { 'content-type': 'application/octet-stream', 'content-length': String(length), etag, ...SECURITY_HEADERS };
 }
 
 export function emptyResponse(status: 204 | 304, headers?: HeaderFields): Response {
   // The adapter would otherwise add `text/plain`, which a cache copies from a 304 to the value that it has stored.
   const type = 'application/octet-stream';
-  return new Response(null, { status, headers: { ...SAFE_HEADERS, 'content-type': type, ...headers } });
+  return new Response(null, { status, headers: { ...SECURITY_HEADERS, 'content-type': type, ...headers } });
 }
 
 export function jsonResponse(json: string, status = 200, headers?: HeaderFields): Response {
-  return new Response(json, { status, headers: { ...SAFE_HEADERS, 'content-type': 'application/json', ...headers } });
+  return new Response(json, {
+    status,
+    headers: { ...SECURITY_HEADERS, 'content-type': 'application/json', ...headers },
+  });
 }
 
 export function errorResponse(error: HttpError, headers?: HeaderFields): Response {
-  return jsonResponse(JSON.stringify(error), error.status, { ...adviceFor(error), ...headers });
+  return jsonResponse(JSON.stringify(error), error.status, { ...adviceHeadersFor(error), ...headers });
 }
 
 /** Sends an error without the framework. */
@@ -36,7 +39,7 @@ export function sendError(outgoing: ServerResponse, error: HttpError): void {
 }
 
 /** Returns a complete HTTP message, for a socket that is closed before it has delivered a valid request. */
-export function errorMessage(error: HttpError): string {
+export function rawErrorResponse(error: HttpError): string {
   const body = JSON.stringify(error);
   const headers = { ...errorHeaders(error, body), connection: 'close' };
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
@@ -45,10 +48,15 @@ export function errorMessage(error: HttpError): string {
 
 function errorHeaders(error: HttpError, body: string): HeaderFields {
   const length = String(Buffer.byteLength(body));
-  return { ...SAFE_HEADERS, ...adviceFor(error), 'content-type': 'application/json', 'content-length': length };
+  return {
+    ...SECURITY_HEADERS,
+    ...adviceHeadersFor(error),
+    'content-type': 'application/json',
+    'content-length': length,
+  };
 }
 
-function adviceFor({ status, code, message }: HttpError): HeaderFields {
+function adviceHeadersFor({ status, code, message }: HttpError): HeaderFields {
   // Basic is accepted but not offered, because browsers would show their own prompt and then keep the password.
   if (status === 401) return { 'www-authenticate': 'Bearer realm="torc"' };
   if (code === 'ENCODING') return { 'accept-encoding': 'identity' };

@@ -27,7 +27,7 @@ export function addRoute(app: HttpApp, route: Route, handler: Handler): void {
 }
 
 /** Adds the error responses, to which all routes refer, to the document. */
-export function describeErrors({ openAPIRegistry }: HttpApp): void {
+export function registerErrorResponses({ openAPIRegistry }: HttpApp): void {
   openAPIRegistry.register('Error', ERROR);
   for (const status of errorStatuses()) {
     const codes = Object.entries(STATUS_OF_CODE).flatMap(([code, one]) => (one === status ? [code] : []));

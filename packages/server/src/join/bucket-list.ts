@@ -3,7 +3,7 @@
  * the conflict rule `siblings`. `carts@3:siblings` gives database 3 the name `carts` and that rule. Other databases
  * keep their defaults.
  */
-import { bucketsWith, DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
+import { bucketsWithDefaults, DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import { PeerListError } from './peer-list.ts';
 
 const ENTRY = /^([^:@,]+)(?:@(\d{1,2}))?:(siblings|latest)$/;
@@ -13,7 +13,7 @@ const ENTRY = /^([^:@,]+)(?:@(\d{1,2}))?:(siblings|latest)$/;
  * `text` is invalid.
  */
 export function parseBucketList(text: string): readonly Bucket[] {
-  const buckets = bucketsWith(text.split(',').map(parseBucket));
+  const buckets = bucketsWithDefaults(text.split(',').map(parseBucket));
   if (typeof buckets === 'string') throw new PeerListError(buckets);
   return buckets;
 }

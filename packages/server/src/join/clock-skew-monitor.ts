@@ -3,11 +3,11 @@
  * do not respond are omitted; the failure detector reports those.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { certainlyAheadMs, readClock } from '@torc/base/clock-reading';
+import { provenSkewMs, estimateClockOffset } from '@torc/base/clock-offset';
 
-const ASK_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /** Delay before the first measurement, which gives the members time to connect. */
-const FIRST_MS = 1000;
+const FIRST_POLL_MS = 1000;
 
 export interface ClockSkewMonitorParts {
   readonly clock: Clock;
@@ -21,7 +21,7 @@ export interface ClockSkewMonitorParts {
 
 export class ClockSkewMonitor {
   readonly #parts: ClockSkewMonitorParts;
-  readonly #ahead = new Map<string, number>();
+  readonly #aheadMsByPeer = new Map<string, number>();
   #timer: Timer | undefined;
 
   constructor(parts: ClockSkewMonitorParts) {
@@ -29,15 +29,15 @@ export class ClockSkewMonitor {
   }
 
   /** A lower bound on how far each member's clock is ahead, in ms. Negative if it is behind. */
-  get ahead(): ReadonlyMap<string, number> {
-    return this.#ahead;
+  get aheadMsByPeer(): ReadonlyMap<string, number> {
+    return this.#aheadMsByPeer;
   }
 
-  begin(delayMs: number = FIRST_MS): void {
+  begin(delayMs: number = FIRST_POLL_MS): void {
     this.#timer = this.#parts.clock.setTimer(delayMs, () => {
-      this.begin(ASK_MS);
+      this.begin(POLL_INTERVAL_MS);
       const peers = this.#parts.peers();
-      for (const peer of this.#ahead.keys()) if (!peers.includes(peer)) this.#ahead.delete(peer);
+      for (const peer of this.#aheadMsByPeer.keys()) if (!peers.includes(peer)) this.#aheadMsByPeer.delete(peer);
       for (const peer of peers) void this.#read(peer);
     });
   }
@@ -49,8 +49,8 @@ export class ClockSkewMonitor {
   async #read(peer: string): Promise<void> {
     const { wallMs, ask } = this.#parts;
     const askedMs = wallMs();
-    const theirsMs = await ask(peer);
-    if (theirsMs === undefined) this.#ahead.delete(peer);
-    else this.#ahead.set(peer, certainlyAheadMs(readClock({ askedMs, answeredMs: wallMs(), theirsMs })));
+    const remoteMs = await ask(peer);
+    if (remoteMs === undefined) this.#aheadMsByPeer.delete(peer);
+    else this.#aheadMsByPeer.set(peer, provenSkewMs(estimateClockOffset({ askedMs, answeredMs: wallMs(), remoteMs })));
   }
 }

@@ -2,7 +2,7 @@
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { PeerListError } from './peer-list.ts';
 
-export { firstLayouts, type LayoutPins, pinConflict } from '@torc/node/membership/first-layouts';
+export { firstLayouts, type LayoutPins, layoutPinConflict } from '@torc/node/membership/first-layouts';
 
 const RANGE = /^\s*(\d{1,2})\s*(?:-\s*(\d{1,2})\s*)?$/;
 

@@ -4,10 +4,10 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { enrol, requireNoMember } from '@torc/node/membership/enrol';
-import { requireNoList } from './members-file.ts';
-import { expectedMembers } from './peer-list.ts';
-import type { Peering } from './peering.ts';
+import { enrol, requireStandaloneDirectory } from '@torc/node/membership/enrol';
+import { requireNoMembersFile } from './members-file.ts';
+import { expectedMembership } from './peer-list.ts';
+import type { PeerSettings } from './peer-network.ts';
 
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
 export class WriteRefused extends DiskError {}
@@ -16,20 +16,20 @@ export class WriteRefused extends DiskError {}
  * Throws if the directory belongs to a ring member, or to a node that has stored a member list but has not started as a
  * member yet.
  */
-export function requireLone(disk: Disk): void {
-  requireNoMember(disk);
-  requireNoList(disk);
+export function requireStandalone(disk: Disk): void {
+  requireStandaloneDirectory(disk);
+  requireNoMembersFile(disk);
 }
 
 /**
  * Throws the error that starting a node on this data directory would throw, if any. `member` is `undefined` for a
  * standalone node.
  */
-export async function checkDirectory(disk: Disk, member: Peering | undefined): Promise<void> {
-  if (member === undefined) return requireLone(disk);
+export async function checkDirectory(disk: Disk, member: PeerSettings | undefined): Promise<void> {
+  if (member === undefined) return requireStandalone(disk);
   const { node, members, mayFound } = member;
   try {
-    await enrol(disk, expectedMembers(members, node, mayFound));
+    await enrol(disk, expectedMembership(members, node, mayFound));
   } catch (error) {
     if (!(error instanceof WriteRefused)) throw error;
   }

@@ -12,38 +12,38 @@
 import { CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
-import { MembershipError, requireUnused, enrolAdmitted, requireNotRemoved } from '@torc/node/membership/enrol';
+import { MembershipError, requireUnusedDirectory, enrolAdmitted, requireNotRemoved } from '@torc/node/membership/enrol';
 import { firstLayouts, type LayoutPins } from '@torc/node/membership/first-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
-import { readTopology, storedTopology } from '@torc/node/membership/topology-file';
+import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
 import { HELLO } from '@torc/wire/frame/frame';
-import { FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
+import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
 import { DirectoryLock } from '../directory/directory-lock.ts';
-import { nameOf } from '../directory/lock-holder.ts';
+import { describeHolder } from '../directory/lock-holder.ts';
 import type { NodeLog } from '../log/node-log.ts';
-import { logRefusals } from '../log/peer-refusals.ts';
+import { peerRefusalLogger } from '../log/peer-refusals.ts';
 import { NodeCredentials } from '../node-credentials.ts';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { FsDisk } from '../ports/disk-fs.ts';
 import { PeerPort } from '../ports/transport-tcp.ts';
-import { type ProtectionOptions, requireProtection } from '../protection.ts';
-import { clientTls } from '../tls/node-tls.ts';
-import { type Joined, Joiner } from './ask-until-joined.ts';
-import { FormingServer } from './forming-server.ts';
-import { Founding } from './founding.ts';
-import { admitted, joinReply, JoinRefusal } from './join-answer.ts';
+import { type SecurityOptions, requireSecureBind } from '../secure-bind.ts';
+import { clientTlsSettings } from '../tls/node-tls.ts';
+import { type JoinSuccess, Joiner } from './joiner.ts';
+import { BootstrapServer } from './bootstrap-server.ts';
+import { BootstrapRegistry } from './bootstrap-registry.ts';
+import { admittedAnswer, joinReply, JoinRefusal } from './join-answer.ts';
 import { readMembers, type StoredMembers, writeMembers } from './members-file.ts';
 import { parseAddress } from './node-address.ts';
-import { type AddressOptions, formingHost, ownAddress, type OwnAddress } from './own-address.ts';
-import { type OwnAttributes, ownEntry, usualPeerPort } from './own-entry.ts';
+import { type AddressOptions, hostToAdvertise, ownAddress, type OwnAddress } from './own-address.ts';
+import { type OwnAttributes, ownMemberEntry, defaultPeerPort } from './own-entry.ts';
 import { memberText, type ListedMember, randomClusterId } from './peer-list.ts';
-import type { Peering } from './peering.ts';
-import { candidateLine, parseQuestion } from './questions.ts';
-import { hasAddresses, joiningNode, rosterOf } from './roster.ts';
+import type { PeerSettings } from './peer-network.ts';
+import { encodeCandidate, parsePeerRequest } from './peer-requests.ts';
+import { hasAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
 
-const SILENCE_MS = 3000;
+const IDLE_TIMEOUT_MS = 3000;
 
 interface Bootstrap extends LayoutPins {
   readonly expect: number;
@@ -55,9 +55,9 @@ interface JoinVia {
   readonly others?: readonly string[];
 }
 
-type How = Bootstrap | JoinVia | { readonly standby: true };
+type FormationMode = Bootstrap | JoinVia | { readonly standby: true };
 
-export interface FormOptions extends AddressOptions, ProtectionOptions {
+export interface FormClusterOptions extends AddressOptions, SecurityOptions {
   readonly dataDirectory: string;
   /** The client port. 0 picks a free port. */
   readonly port: number;
@@ -69,7 +69,7 @@ export interface FormOptions extends AddressOptions, ProtectionOptions {
    */
   readonly own: OwnAttributes;
   /** Bootstrap a ring of `expect` nodes, join through the node at `host:port`, or wait in standby to be added. */
-  readonly how: How;
+  readonly how: FormationMode;
   readonly log: NodeLog;
   /**
    * Called when this node has begun to accept requests from other nodes. `own` is this node's entry for the member
@@ -79,11 +79,11 @@ export interface FormOptions extends AddressOptions, ProtectionOptions {
 }
 
 /** Maximum number of attempts to find a free pair of ports when the port is 0. */
-const MAX_PICKS = 64;
+const MAX_PORT_ATTEMPTS = 64;
 
 interface Formed {
   readonly node: string;
-  readonly joined: Joined;
+  readonly joined: JoinSuccess;
   readonly address: OwnAddress;
 }
 
@@ -91,38 +91,50 @@ interface Formed {
  * Returns `undefined` if the node was stopped before the ring was formed. Rejects with a `MembershipError` or
  * `JoinRefusal` that suggests a fix.
  */
-export async function formCluster(options: FormOptions, stopped: Promise<unknown>): Promise<Peering | undefined> {
+export async function formCluster(
+  options: FormClusterOptions,
+  stopped: Promise<unknown>,
+): Promise<PeerSettings | undefined> {
   const { dataDirectory, how, log } = options;
   const lock = await DirectoryLock.acquire(dataDirectory, (holder) => {
-    log.emit('waits-for-holder', { holder: nameOf(holder) });
+    log.emit('waits-for-holder', { holder: describeHolder(holder) });
   });
-  const disk = new FsDisk(dataDirectory, lock.tenure.require);
+  const disk = new FsDisk(dataDirectory, lock.lockGuard.require);
   // `mayFound` allows a node with an empty data directory to create a new cluster. The flag only has an effect on a
   // node that is in the stored list of founding members. It is therefore safe to set it always, even for a node that
   // joins an existing cluster.
   const rest = { mayFound: true, ...('join' in how && { seed: parseAddress(how.join) }) };
   try {
     const known = knownMembers(disk);
-    if (known !== undefined) return { ...peeringOf(known, addressAsBefore(known, options), how), ...rest };
-    requireUnused(disk);
+    if (known !== undefined) return { ...peeringOf(known, existingMemberAddress(known, options), how), ...rest };
+    requireUnusedDirectory(disk);
     const formed = await waitForAll(options, disk, stopped);
-    return formed && { ...peeringOf(await keepJoined(disk, formed.node, formed.joined), formed.address, how), ...rest };
+    return (
+      formed && { ...peeringOf(await storeMembership(disk, formed.node, formed.joined), formed.address, how), ...rest }
+    );
   } finally {
     lock.release();
   }
 }
 
 /** Several founders start from a member list without a topology only if all databases are sharded (`newRing`). */
-function peeringOf({ node, members }: KnownMembers, address: OwnAddress, how: How): Omit<Peering, 'mayFound'> {
-  const foundsAlone = members.length === 1;
-  return { node, members, address, foundsAlone, ...(foundsAlone && firstLayouts('expect' in how ? how : {}, 1)) };
+function peeringOf(
+  { node, members }: KnownMembers,
+  address: OwnAddress,
+  how: FormationMode,
+): Omit<PeerSettings, 'mayFound'> {
+  const isSoleFounder = members.length === 1;
+  return { node, members, address, isSoleFounder, ...(isSoleFounder && firstLayouts('expect' in how ? how : {}, 1)) };
 }
 
 /**
  * Returns the address of a node that is already a member. The address may have changed, but this throws if the name or
  * attributes differ from the stored member list.
  */
-function addressAsBefore({ node: name, members, hasChanged }: KnownMembers, options: FormOptions): OwnAddress {
+function existingMemberAddress(
+  { node: name, members, hasChanged }: KnownMembers,
+  options: FormClusterOptions,
+): OwnAddress {
   const known = members.find(({ node }) => node === name) as ListedMember;
   // Once the membership has changed, ignore the weight in the startup flags. `torc weight` may have changed the node's
   // weight since its first start.
@@ -132,12 +144,16 @@ function addressAsBefore({ node: name, members, hasChanged }: KnownMembers, opti
       `the directory belongs to ${memberText(known)}, but the flags describe ${memberText(asked)}: use the flags of its first start. To change the weight use torc weight; for other attributes use torc replace`,
     );
   }
-  const { port, peerPort = port === 0 ? known.peerPort : usualPeerPort(port) } = options;
-  const usual = { host: formingHost(options, known.host), respPort: port === 0 ? known.respPort : port, peerPort };
+  const { port, peerPort = port === 0 ? known.peerPort : defaultPeerPort(port) } = options;
+  const usual = { host: hostToAdvertise(options, known.host), respPort: port === 0 ? known.respPort : port, peerPort };
   return ownAddress(options, usual);
 }
 
-async function waitForAll(options: FormOptions, disk: Disk, stopped: Promise<unknown>): Promise<Formed | undefined> {
+async function waitForAll(
+  options: FormClusterOptions,
+  disk: Disk,
+  stopped: Promise<unknown>,
+): Promise<Formed | undefined> {
   const { how, waits, log } = options;
   const credentials = new NodeCredentials(options, options.own.node);
   const ports = await openPorts(options, credentials);
@@ -152,10 +168,10 @@ async function waitForAll(options: FormOptions, disk: Disk, stopped: Promise<unk
     const joiner =
       'expect' in how ? undefined : new Joiner({ own, asked, others, freeBytes, log, dialer, signal: end.signal });
     server.node = joiner;
-    peerPort.gate.answerer = (from, line) => {
-      const question = parseQuestion(line);
-      if (question?.kind === 'describe') return joiner && candidateLine({ member: own, freeBytes: freeBytes() });
-      if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.called(question.address);
+    peerPort.authenticator.onRequest = (from, line) => {
+      const question = parsePeerRequest(line);
+      if (question?.kind === 'describe') return joiner && encodeCandidate({ member: own, freeBytes: freeBytes() });
+      if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.onContacted(question.address);
       return question?.kind === 'join' && server.node
         ? joinReply(server.node.answer, question.member, from)
         : undefined;
@@ -173,9 +189,9 @@ async function waitForAll(options: FormOptions, disk: Disk, stopped: Promise<unk
 }
 
 /** Resolves when all expected nodes have arrived. There is no timeout. */
-function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, log: NodeLog): Promise<Joined> {
+function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, log: NodeLog): Promise<JoinSuccess> {
   const { expect } = how;
-  const founding = new Founding(own, expect);
+  const founding = new BootstrapRegistry(own, expect);
   return new Promise((resolve, reject) => {
     const look = (): void => {
       if (founding.list !== undefined) resolve(newRing(founding.list, how));
@@ -193,7 +209,7 @@ function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, l
         return `bootstrapping a ring of ${expect} nodes, ${names.length} present so far: ${names.join(', ')}`;
       },
     };
-    onStranger(peerPort, ({ node, clusterId }) => {
+    onForeignPeer(peerPort, ({ node, clusterId }) => {
       reject(
         new MembershipError(
           `cannot bootstrap a new cluster: node ${node} of the existing cluster ${clusterId} expects a member at this address. If this is ${own.node} with a new disk, start it with --join and the address of another member; otherwise choose another --port`,
@@ -209,16 +225,16 @@ function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, l
  * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
  * addresses of all members.
  */
-function newRing(members: readonly ListedMember[], pins: LayoutPins): Joined {
+function newRing(members: readonly ListedMember[], pins: LayoutPins): JoinSuccess {
   const layouts = firstLayouts(pins, members.length);
   if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
-  return admitted(encodeTopology(firstTopology(randomClusterId(), members.map(joiningNode), layouts)));
+  return admittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));
 }
 
 interface Ports {
   readonly own: ListedMember;
   readonly address: OwnAddress;
-  readonly server: FormingServer;
+  readonly server: BootstrapServer;
   readonly peerPort: PeerPort;
 }
 
@@ -226,20 +242,20 @@ interface Ports {
  * Binds this node's client and peer ports before it joins a ring. Holding the ports ensures that no other node can
  * register with the same address.
  */
-async function openPorts(options: FormOptions, { certificates, peers }: NodeCredentials): Promise<Ports> {
+async function openPorts(options: FormClusterOptions, { certificates, peers }: NodeCredentials): Promise<Ports> {
   const { port, log } = options;
-  const host = formingHost(options);
+  const host = hostToAdvertise(options);
   const { bind } = ownAddress(options, { host, respPort: port, peerPort: 0 });
-  requireProtection(options, { bind, port, isMember: true });
-  const tls = clientTls(options, certificates, log);
-  const refusals = logRefusals(log, () => performance.now());
+  requireSecureBind(options, { bind, port, isMember: true });
+  const tls = clientTlsSettings(options, certificates, log);
+  const refusals = peerRefusalLogger(log, () => performance.now());
   const refused = (node: string, why: string): void => refusals({ node }, why);
   for (let attempt = 1; ; attempt += 1) {
-    const server = await FormingServer.open({ host, bind, port, tls }, peers.methods.includes('none'));
+    const server = await BootstrapServer.open({ host, bind, port, tls }, peers.methods.includes('none'));
     try {
       const respPort = server.port;
-      const address = ownAddress(options, { host, respPort, peerPort: options.peerPort ?? usualPeerPort(respPort) });
-      const own = ownEntry(options.own, address);
+      const address = ownAddress(options, { host, respPort, peerPort: options.peerPort ?? defaultPeerPort(respPort) });
+      const own = ownMemberEntry(options.own, address);
       const keeper = { node: own.node, credentials: peers, refused };
       const peerPort = new PeerPort({ host: bind, port: address.peerPort }, keeper);
       await peerPort.bound;
@@ -248,7 +264,7 @@ async function openPorts(options: FormOptions, { certificates, peers }: NodeCred
       await server.close();
       // The peer port derived from the client port may be in use or out of range. If the system chose the client port
       // (port 0), try again with another one.
-      if (port !== 0 || attempt === MAX_PICKS) throw error;
+      if (port !== 0 || attempt === MAX_PORT_ATTEMPTS) throw error;
     }
   }
 }
@@ -271,20 +287,20 @@ function knownMembers(disk: Disk): KnownMembers | undefined {
   const identity = readIdentity(disk);
   const topology = identity && readTopology(disk);
   if (identity !== undefined && topology !== undefined && hasAddresses(topology)) {
-    return { node: identity.node, members: rosterOf(topology), hasChanged: true };
+    return { node: identity.node, members: membersWithAddresses(topology), hasChanged: true };
   }
   const stored = readMembers(disk);
   return stored && { ...stored, hasChanged: false };
 }
 
 /** Stores the member list or topology from the reply, and resolves when it is durable. */
-async function keepJoined(disk: Disk, node: string, joined: Joined): Promise<KnownMembers> {
+async function storeMembership(disk: Disk, node: string, joined: JoinSuccess): Promise<KnownMembers> {
   if (joined.state === 'formed') {
     await writeMembers(disk, { node, members: joined.members });
     return { node, members: joined.members, hasChanged: false };
   }
   const bytes = new Uint8Array(Buffer.from(joined.topology, 'base64'));
-  const topology = storedTopology(bytes);
+  const topology = decodeTopologyFile(bytes);
   const actor = topology?.members.find(({ id }) => id === node)?.actor;
   if (topology === undefined || actor === undefined || !hasAddresses(topology)) {
     throw new JoinRefusal(
@@ -293,7 +309,7 @@ async function keepJoined(disk: Disk, node: string, joined: Joined): Promise<Kno
     );
   }
   await enrolAdmitted(disk, node, { actor, topology: bytes });
-  return { node, members: rosterOf(topology), hasChanged: true };
+  return { node, members: membersWithAddresses(topology), hasChanged: true };
 }
 
 /**
@@ -301,16 +317,16 @@ async function keepJoined(disk: Disk, node: string, joined: Joined): Promise<Kno
  * cluster. That happens only if this node used to belong to the existing cluster and has lost its disk. The caller must
  * then stop bootstrapping, so as not to create a second cluster.
  */
-function onStranger(port: PeerPort, found: (who: PeerIdentity) => void): void {
-  port.gate.taker = ({ socket, head }) => {
+function onForeignPeer(port: PeerPort, found: (who: PeerIdentity) => void): void {
+  port.authenticator.onPeer = ({ socket, head }) => {
     const reader = new FrameReader();
-    socket.setTimeout(SILENCE_MS, () => socket.destroy());
+    socket.setTimeout(IDLE_TIMEOUT_MS, () => socket.destroy());
     const received = (chunk: Uint8Array): void => {
       reader.feed(chunk);
       const progress = reader.next();
-      if (progress === MORE) return;
+      if (progress === NEED_MORE) return;
       // Ignore the connection unless its first frame is a hello of the current peer protocol version.
-      const who = progress === FRAME && reader.kind === HELLO ? identityIn(reader) : undefined;
+      const who = progress === FRAME_READY && reader.kind === HELLO ? identityIn(reader) : undefined;
       socket.destroy();
       if (who !== undefined) found(who);
     };

@@ -4,9 +4,16 @@
  * `docs/internals/protocols/join.md`.
  */
 import { AskError } from '../net/ask-server.ts';
-import { AWAY_MS } from './member-addresses.ts';
+import { ADDRESS_TAKEOVER_DELAY_MS } from './member-addresses.ts';
 import { addressText, parseAddress } from './node-address.ts';
-import { checkedList, MAX_MEMBERS, memberText, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
+import {
+  validateMemberList,
+  MAX_MEMBERS,
+  memberText,
+  parseMember,
+  PeerListError,
+  type ListedMember,
+} from './peer-list.ts';
 
 /** Incremented when the meaning of a reply changes. */
 const JOIN_VERSION = 1;
@@ -77,14 +84,15 @@ export function refusalReply(error: unknown): string {
 /**
  * Builds the rejection for a new node that asks to join on the client (RESP) port. Any client can use that port, so new
  * nodes must use the peer port instead. The message contains the peer port number, which the joining node extracts with
- * `peerPortIn`. A joining node that runs an earlier release does not extract the port and gives up, as intended.
+ * `parsePeerPortRefusal`. A joining node that runs an earlier release does not extract the port and gives up, as
+ * intended.
  */
-export function askAtPeerPort(node: string, peerPort: number): JoinRefusal {
+export function usePeerPortRefusal(node: string, peerPort: number): JoinRefusal {
   return new JoinRefusal('refused', `${node} is not a member; new members must ask at the peer port ${peerPort}`);
 }
 
-/** Extracts the port from a reply made by `askAtPeerPort`. */
-export function peerPortIn(reply: string): number | undefined {
+/** Extracts the port from a reply made by `usePeerPortRefusal`. */
+export function parsePeerPortRefusal(reply: string): number | undefined {
   const port = /^-REFUSED .* ask at the peer port (\d{1,5})$/.exec(reply)?.[1];
   return port === undefined ? undefined : Number(port);
 }
@@ -93,13 +101,13 @@ export function peerPortIn(reply: string): number | undefined {
  * Builds a member's reply to a join request from `asker`. The reply contains the member list. Throws a `JoinRefusal` if
  * `asker` is not in that list.
  *
- * `isFromThere` says whether `asker` is allowed to use the address given in its request. If `isFromThere` is omitted,
- * that address must equal the one in the member list.
+ * `mayUseAddress` says whether `asker` is allowed to use the address given in its request. If `mayUseAddress` is
+ * omitted, that address must equal the one in the member list.
  */
-export function answerOfMember(
+export function memberListAnswer(
   members: readonly ListedMember[],
   asker: ListedMember,
-  isFromThere?: boolean,
+  mayUseAddress?: boolean,
 ): JoinAnswer {
   const listed = members.find(({ node }) => node === asker.node);
   const wanted = memberText(asker);
@@ -107,18 +115,18 @@ export function answerOfMember(
     const names = members.map(({ node }) => node).join(', ');
     throw new JoinRefusal('refused', `${asker.node} is not one of the members ${names}: check its --node and --join`);
   }
-  const { host, respPort, peerPort } = isFromThere === true ? asker : listed;
-  if (isFromThere === false || memberText({ ...listed, host, respPort, peerPort }) !== wanted) {
+  const { host, respPort, peerPort } = mayUseAddress === true ? asker : listed;
+  if (mayUseAddress === false || memberText({ ...listed, host, respPort, peerPort }) !== wanted) {
     throw new JoinRefusal(
       'refused',
-      `${asker.node} is registered as ${memberText(listed)}, but tried to join as ${wanted}: start it with flags that match the registration, or choose another --node. A new address is accepted once the old one has been unreachable for ${AWAY_MS / 1000} s`,
+      `${asker.node} is registered as ${memberText(listed)}, but tried to join as ${wanted}: start it with flags that match the registration, or choose another --node. A new address is accepted once the old one has been unreachable for ${ADDRESS_TAKEOVER_DELAY_MS / 1000} s`,
     );
   }
   return { state: 'formed', members };
 }
 
 /** Builds the reply that carries an encoded topology. */
-export function admitted(topology: Uint8Array): Extract<JoinAnswer, { state: 'admitted' }> {
+export function admittedAnswer(topology: Uint8Array): Extract<JoinAnswer, { state: 'admitted' }> {
   return { state: 'admitted', topology: Buffer.from(topology).toString('base64') };
 }
 
@@ -143,7 +151,7 @@ function answerIn(text: string): JoinAnswer | undefined {
       Record<string, unknown>
     >;
     if (joinVersion !== JOIN_VERSION) return undefined;
-    if (state === 'formed' && isTexts(members)) return { state, members: checkedList(members.map(parseMember)) };
+    if (state === 'formed' && isTexts(members)) return { state, members: validateMemberList(members.map(parseMember)) };
     if (state === 'admitted' && typeof topology === 'string' && BASE64.test(topology)) return { state, topology };
     if (state !== 'waiting' || typeof here !== 'number' || typeof expected !== 'number') return undefined;
     if (!isTexts(ask)) return undefined;

@@ -5,15 +5,15 @@
  */
 import { type FirstLayouts, firstLayouts } from '@torc/node/membership/first-layouts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { callMember } from './ask-member.ts';
+import { requestAddresses } from './member-requests.ts';
 import { parseDatabaseList } from './database-list.ts';
-import { expectedMembers, type ListedMember, type RingSettings } from './peer-list.ts';
+import { expectedMembership, type ListedMember, type RingSettings } from './peer-list.ts';
 
 /** It is short, so that an unreachable member does not delay the start. */
 const TIMEOUT_MS = 1000;
 
 /** The layouts that `npm start` and the deployment files of 0.2 chose, and the default before 0.3. */
-export const EARLIER_LAYOUTS: readonly FirstLayouts[] = [
+export const LEGACY_LAYOUTS: readonly FirstLayouts[] = [
   { unsharded: parseDatabaseList('1-15'), shardsOnGrowth: false },
   { unsharded: [], shardsOnGrowth: false },
 ];
@@ -29,17 +29,17 @@ export interface LayoutCandidate {
  */
 export function layoutCandidates(members: readonly ListedMember[], configured: RingSettings): LayoutCandidate[] {
   const candidateOf = (settings: RingSettings): LayoutCandidate => ({
-    clusterId: expectedMembers(members, '', false, settings).clusterId,
+    clusterId: expectedMembership(members, '', false, settings).clusterId,
     settings,
   });
   const own = candidateOf(configured);
-  const usual = [firstLayouts({}, members.length, configured.buckets), ...EARLIER_LAYOUTS];
+  const usual = [firstLayouts({}, members.length, configured.buckets), ...LEGACY_LAYOUTS];
   const ranked = usual.map((layouts) => candidateOf({ ...configured, ...layouts }));
   return [own, ...ranked.slice(ranked.findLastIndex(({ clusterId }) => clusterId === own.clusterId) + 1)];
 }
 
 /** Returns the last of the candidates whose ring one of `others` is running. */
-export async function runningCandidate(
+export async function findRunningLayout(
   dialer: PeerDialer,
   others: readonly ListedMember[],
   candidates: readonly LayoutCandidate[],
@@ -47,7 +47,9 @@ export async function runningCandidate(
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const replies = await Promise.all(
     candidates.flatMap(({ clusterId }) =>
-      others.map((address) => callMember(dialer, { question: { kind: 'roll-call', clusterId }, signal, address })),
+      others.map((address) =>
+        requestAddresses(dialer, { question: { kind: 'roll-call', clusterId }, signal, address }),
+      ),
     ),
   );
   return candidates.findLast(({ clusterId }) => replies.some((reply) => reply?.clusterId === clusterId));

@@ -10,10 +10,10 @@
 import { addressText } from './node-address.ts';
 import type { ListedMember, MemberAddress } from './peer-list.ts';
 
-export const AWAY_MS = 15_000;
+export const ADDRESS_TAKEOVER_DELAY_MS = 15_000;
 const MAX_HINTS = 3;
 
-export interface Move {
+export interface AddressChange {
   readonly node: string;
   readonly listed: MemberAddress;
   readonly now: MemberAddress;
@@ -31,10 +31,10 @@ export class MemberAddresses {
   readonly #own: string;
   readonly #entries = new Map<string, Entry>();
 
-  constructor(own: string, members: readonly ListedMember[], moves: readonly Move[], nowMs: number) {
+  constructor(own: string, members: readonly ListedMember[], addressChanges: readonly AddressChange[], nowMs: number) {
     this.#own = own;
-    this.follow(members, nowMs);
-    for (const { node, listed, now } of moves) {
+    this.setMembers(members, nowMs);
+    for (const { node, listed, now } of addressChanges) {
       const entry = this.#entries.get(node);
       if (entry !== undefined && isSame(entry.listed, listed)) entry.now = now;
     }
@@ -43,7 +43,7 @@ export class MemberAddresses {
   /**
    * Replaces the set of tracked members with `members`. A member that was already tracked keeps its last known address.
    */
-  follow(members: readonly ListedMember[], nowMs: number): void {
+  setMembers(members: readonly ListedMember[], nowMs: number): void {
     for (const name of this.#entries.keys()) if (members.every(({ node }) => node !== name)) this.#entries.delete(name);
     for (const { node, host, respPort, peerPort } of members) {
       const listed = { host, respPort, peerPort };
@@ -59,9 +59,9 @@ export class MemberAddresses {
    * The other members whose current address differs from the one in the member list. This node is omitted, because its
    * address is taken from its settings at each start.
    */
-  get moves(): readonly Move[] {
-    const moves = [...this.#entries].map(([node, { listed, now }]) => ({ node, listed, now }));
-    return moves.filter(({ node, listed, now }) => node !== this.#own && !isSame(listed, now));
+  get addressChanges(): readonly AddressChange[] {
+    const addressChanges = [...this.#entries].map(([node, { listed, now }]) => ({ node, listed, now }));
+    return addressChanges.filter(({ node, listed, now }) => node !== this.#own && !isSame(listed, now));
   }
 
   of(node: string): MemberAddress | undefined {
@@ -75,7 +75,7 @@ export class MemberAddresses {
   }
 
   /** Records an address announced by the member itself. Returns whether the address changed. */
-  told(node: string, address: MemberAddress, nowMs: number): boolean {
+  recordAnnounced(node: string, address: MemberAddress, nowMs: number): boolean {
     const entry = this.#entries.get(node);
     if (entry === undefined) return false;
     const hasMoved = !isSame(entry.now, address);
@@ -83,7 +83,7 @@ export class MemberAddresses {
     return hasMoved;
   }
 
-  hinted(node: string, address: MemberAddress): void {
+  recordHint(node: string, address: MemberAddress): void {
     const entry = this.#entries.get(node);
     if (entry === undefined || isSame(entry.now, address)) return;
     entry.hints = distinct([address, ...entry.hints]).slice(0, MAX_HINTS);
@@ -93,10 +93,10 @@ export class MemberAddresses {
    * Whether a node with an empty data directory may rejoin as the member `node` from `address`. This is refused while
    * that member is still responding at a different address.
    */
-  mayReturn(node: string, address: MemberAddress, nowMs: number): boolean {
+  mayRejoin(node: string, address: MemberAddress, nowMs: number): boolean {
     const entry = this.#entries.get(node);
     if (entry === undefined || node === this.#own) return false;
-    return isSame(entry.now, address) || nowMs - entry.heardMs >= AWAY_MS;
+    return isSame(entry.now, address) || nowMs - entry.heardMs >= ADDRESS_TAKEOVER_DELAY_MS;
   }
 }
 

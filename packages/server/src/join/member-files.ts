@@ -4,11 +4,11 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { HEARD_FILE, STARTS_FILE, storedVote, VOTE_FILE } from '@torc/node/membership/cluster-files';
+import { PEER_BOOTS_FILE, OWN_BOOTS_FILE, decodeVoteFile, VOTE_FILE } from '@torc/node/membership/cluster-files';
 import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
-import { decodeStarts } from '@torc/node/membership/start-list';
+import { decodeBootList } from '@torc/node/membership/boot-list';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
 import { FUNCTIONS_FILE, readFunctionsFile } from '../scripts/functions-file.ts';
@@ -18,23 +18,23 @@ const READS: readonly ((disk: Disk) => unknown)[] = [
   readIdentity,
   readMembers,
   readTopology,
-  (disk) => storedVote(readSmallFile(disk, VOTE_FILE, PEER_LIMITS.messageBytes)),
+  (disk) => decodeVoteFile(readSmallFile(disk, VOTE_FILE, PEER_LIMITS.messageBytes)),
   readUsersFile,
   readFunctionsFile,
-  (disk) => readStarts(disk, STARTS_FILE),
-  (disk) => readStarts(disk, HEARD_FILE),
+  (disk) => readStarts(disk, OWN_BOOTS_FILE),
+  (disk) => readStarts(disk, PEER_BOOTS_FILE),
 ];
 
 /**
  * The membership files that `--salvage` discards if they are damaged. A node that has lost one of them does not vote
  * until its state has been rebuilt from the other members.
  */
-const GIVEN_UP = [STARTS_FILE, HEARD_FILE, VOTE_FILE];
+const SALVAGEABLE = [OWN_BOOTS_FILE, PEER_BOOTS_FILE, VOTE_FILE];
 
-const USERS_CURE =
+const USERS_REMEDY =
   'Move the file away and start with --aclfile or --requirepass-file; a ring member also recovers the users from its peers';
 
-const FUNCTIONS_CURE = 'Move the file away and load the libraries again; a ring member recovers them from its peers';
+const FUNCTIONS_REMEDY = 'Move the file away and load the libraries again; a ring member recovers them from its peers';
 
 /** Returns an error for each damaged file. On a standalone node, only the users and functions files exist. */
 export function damagedMemberFiles(disk: Disk): readonly DamageError[] {
@@ -53,18 +53,18 @@ export function damagedMemberFiles(disk: Disk): readonly DamageError[] {
  * Returns advice for repairing the damaged file at `path`. Returns `undefined` unless it is the users file, the
  * functions file, the identity file or a file under `cluster/`.
  */
-export function memberFileCure(path: string): string | undefined {
-  if (path === USERS_FILE) return USERS_CURE;
-  if (path === FUNCTIONS_FILE) return FUNCTIONS_CURE;
+export function memberFileRemedy(path: string): string | undefined {
+  if (path === USERS_FILE) return USERS_REMEDY;
+  if (path === FUNCTIONS_FILE) return FUNCTIONS_REMEDY;
   if (path !== IDENTITY_FILE && !path.startsWith('cluster/')) return undefined;
   const copy = 'If this directory is a copy, copy it again';
   if (path === MEMBERS_FILE) return `${copy}; otherwise start the node with --node and --peers`;
-  if (GIVEN_UP.includes(path))
+  if (SALVAGEABLE.includes(path))
     return `${copy}; otherwise use --salvage to discard the file and rebuild from the other members`;
   return `${copy}; otherwise move it away and start the member on an empty directory with the flags of its first start (--bootstrap or --join), so that it is rebuilt from the other members`;
 }
 
 function readStarts(disk: Disk, path: string): void {
   const bytes = readSmallFile(disk, path, PEER_LIMITS.documentBytes);
-  if (bytes !== undefined) decodeStarts(bytes, path);
+  if (bytes !== undefined) decodeBootList(bytes, path);
 }

@@ -10,8 +10,15 @@ import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { readSmallText, replaceSmallFile, requireVersion, withChecksum } from '@torc/node/membership/small-file';
-import { orElse } from '../process/error-code.ts';
-import { checkedList, memberText, MAX_MEMBERS, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
+import { fallbackOnSystemError } from '../process/error-code.ts';
+import {
+  validateMemberList,
+  memberText,
+  MAX_MEMBERS,
+  parseMember,
+  PeerListError,
+  type ListedMember,
+} from './peer-list.ts';
 
 export const MEMBERS_FILE = 'cluster/members';
 
@@ -47,7 +54,7 @@ export function readMembers(disk: Disk): StoredMembers | undefined {
  * directory belongs to a node that was accepted into a ring, but stopped before it first ran as a member. That node
  * could never join its ring if standalone data were written to the directory.
  */
-export function requireNoList(disk: Disk): void {
+export function requireNoMembersFile(disk: Disk): void {
   const stored = readMembers(disk);
   if (stored === undefined) return;
   throw new MembershipError(
@@ -62,8 +69,9 @@ export function requireNoList(disk: Disk): void {
  * Does not lock the directory. Returns `undefined` if the directory is unreadable; that error is reported later, when
  * the node opens it.
  */
-export function loneFounderIn(directory: string): string | undefined {
-  const [, node, lines] = FORM.exec(orElse('', () => readFileSync(join(directory, MEMBERS_FILE), 'latin1'))) ?? [];
+export function readSoleFounder(directory: string): string | undefined {
+  const [, node, lines] =
+    FORM.exec(fallbackOnSystemError('', () => readFileSync(join(directory, MEMBERS_FILE), 'latin1'))) ?? [];
   return listOf(lines ?? '').length === 1 ? node : undefined;
 }
 
@@ -76,7 +84,7 @@ export function writeMembers(disk: Disk, stored: StoredMembers): Promise<void> {
 function listOf(lines: string): readonly ListedMember[] {
   const entries = lines.split('\n').slice(0, -1);
   try {
-    return checkedList(entries.map((line) => parseMember(line.slice('member '.length))));
+    return validateMemberList(entries.map((line) => parseMember(line.slice('member '.length))));
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return [];

@@ -1,9 +1,9 @@
 /** Parses and formats node addresses: `host:port`, or `host:port@peer-port` as in Redis Cluster. */
-import { endpointText, hostOf, isWildcard } from '../net/endpoint.ts';
+import { endpointText, normalizeHost, isWildcard } from '../net/endpoint.ts';
 import { type MemberAddress, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
 
 /** The value of `--advertise`. Omitted ports default to the listening ports. */
-export interface Advertised {
+export interface AdvertisedAddress {
   readonly host: string;
   readonly respPort?: number;
   readonly peerPort?: number;
@@ -15,10 +15,10 @@ const ADDRESS = /^(\[[^\]]+\]|[^:@]+)(?::(\d{1,5})(?:@(\d{1,5}))?)?$/;
  * Parses the value of `--advertise`: `host`, `host:port` or `host:port@peer-port`. Throws a `PeerListError` if it is
  * invalid.
  */
-export function parseAdvertised(text: string): Advertised {
+export function parseAdvertised(text: string): AdvertisedAddress {
   // An IPv6 address without a port needs no brackets.
   const [, typed = text, ...ports] = ADDRESS.exec(text) ?? [];
-  const host = hostOf(typed);
+  const host = normalizeHost(typed);
   const [respPort, peerPort] = ports.map((port: string | undefined) => (port === undefined ? port : Number(port)));
   if (host === undefined || ![respPort ?? 1, peerPort ?? 1].every(isPort)) throw notAnAddress(text);
   if (isWildcard(host))

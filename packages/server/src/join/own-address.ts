@@ -1,7 +1,7 @@
 /** Derives a node's listen addresses and advertised address from its settings. */
 import { isWildcard } from '../net/endpoint.ts';
 import { isLoopback } from '../net/loopback.ts';
-import type { Advertised } from './node-address.ts';
+import type { AdvertisedAddress } from './node-address.ts';
 import { type MemberAddress, PeerListError } from './peer-list.ts';
 
 export interface AddressOptions {
@@ -9,7 +9,7 @@ export interface AddressOptions {
   readonly host: string;
   /** The addresses to listen on. Without it a member listens on the address that it advertises. */
   readonly bind?: readonly string[];
-  readonly advertise?: Advertised;
+  readonly advertise?: AdvertisedAddress;
 }
 
 export interface OwnAddress {
@@ -41,7 +41,7 @@ export function ownAddress({ bind, advertise }: AddressOptions, usual: MemberAdd
  * Returns the host that a bootstrapping or joining node advertises to other nodes. `known` is this node's host in its
  * stored member list, if there is such a list. Throws a `PeerListError` if the result would be a wildcard address.
  */
-export function formingHost({ host, bind, advertise }: AddressOptions, known?: string): string {
+export function hostToAdvertise({ host, bind, advertise }: AddressOptions, known?: string): string {
   const named = advertise?.host ?? bind?.find((one) => !isLoopback(one)) ?? bind?.[0] ?? known ?? host;
   if (!isWildcard(named)) return named;
   throw new PeerListError(

@@ -7,14 +7,17 @@ import { type ListedMember, memberText, parseMember, PEER_PORT_OFFSET, PeerListE
 export type OwnAttributes = Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
 
 /** Builds this node's entry for a member list. Throws a `PeerListError` for an invalid name or weight. */
-export function ownEntry(own: OwnAttributes, { advertised: { host, respPort, peerPort } }: OwnAddress): ListedMember {
+export function ownMemberEntry(
+  own: OwnAttributes,
+  { advertised: { host, respPort, peerPort } }: OwnAddress,
+): ListedMember {
   const node = own.node ?? `${hostname().replaceAll(/[^\w.-]/g, '-')}-${respPort}`;
   const usual = parseMember(`${node}=${endpointText({ host, port: peerPort })}/resp=${respPort}`);
   return parseMember(memberText({ ...usual, ...own }));
 }
 
 /** The default peer port for a client port. Throws a `PeerListError` if it would be out of range. */
-export function usualPeerPort(port: number): number {
+export function defaultPeerPort(port: number): number {
   if (port + PEER_PORT_OFFSET <= 65_535) return port + PEER_PORT_OFFSET;
   throw new PeerListError(
     `the default peer port (${port} + ${PEER_PORT_OFFSET}) is above 65535: use a lower --port, or set --peer-port`,

@@ -5,17 +5,17 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
-import type { Expected } from '@torc/node/membership/enrol';
+import type { EnrolOptions } from '@torc/node/membership/enrol';
 import type { FirstLayouts } from '@torc/node/membership/first-layouts';
-import { endpointText, hostOf, isWildcard } from '../net/endpoint.ts';
+import { endpointText, normalizeHost, isWildcard } from '../net/endpoint.ts';
 
-export { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
+export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 
 /** The default distance from the RESP port to the peer port. */
 export const PEER_PORT_OFFSET = 10_000;
 
 export const MAX_MEMBERS = 64;
-export const NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
+export const NAME_PATTERN: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const ENTRY = /^([^=/]+)=(\[[^\]]+\]|[^:/]+):(\d{1,5})((?:\/[a-z]+=[^/]+)*)$/;
 
 export interface ListedMember extends MemberAddress {
@@ -36,11 +36,11 @@ export class PeerListError extends Error {
  * invalid.
  */
 export function parsePeerList(text: string): readonly ListedMember[] {
-  return checkedList(text.split(',').map(parseMember));
+  return validateMemberList(text.split(',').map(parseMember));
 }
 
 /** Checks for duplicate names and ports, and returns the members sorted by name. Throws a `PeerListError`. */
-export function checkedList(list: readonly ListedMember[]): readonly ListedMember[] {
+export function validateMemberList(list: readonly ListedMember[]): readonly ListedMember[] {
   const members = [...list].sort((a, b) => (a.node < b.node ? -1 : 1));
   if (members.length > MAX_MEMBERS)
     throw new PeerListError(`the list has ${members.length} members; the maximum is ${MAX_MEMBERS}`);
@@ -73,12 +73,12 @@ export interface RingSettings extends Partial<FirstLayouts> {
  * The cluster id is a hash of the member list, plus any non-default database settings and partition count. Nodes that
  * were configured differently therefore get different ids, and cannot form one cluster.
  */
-export function expectedMembers(
+export function expectedMembership(
   list: readonly ListedMember[],
   node: string,
   mayFound: boolean,
   { buckets = DEFAULT_BUCKETS, partitions, unsharded = [], shardsOnGrowth = false }: RingSettings = {},
-): Expected {
+): EnrolOptions {
   const others = [
     bucketText(buckets),
     partitions === undefined ? '' : `partitions=${partitions}`,
@@ -111,10 +111,10 @@ export function memberText({ node, host, peerPort, respPort, dc, rack, hostLabel
 /** Parses one entry of a list. Throws a `PeerListError`. */
 export function parseMember(text: string): ListedMember {
   const [, node = '', typed = '', port = '', rest = ''] = ENTRY.exec(text.trim()) ?? [];
-  if (!NAME.test(node)) {
+  if (!NAME_PATTERN.test(node)) {
     throw new PeerListError(`invalid member "${text}": use name=host:port, as in n1=127.0.0.1:17379`);
   }
-  const host = hostOf(typed);
+  const host = normalizeHost(typed);
   if (host === undefined || isWildcard(host)) {
     throw new PeerListError(
       `invalid host "${typed}" for ${node}: use a name or address that the other members can reach`,
@@ -130,7 +130,7 @@ export function parseMember(text: string): ListedMember {
     const value = attributes.get(name);
     attributes.delete(name);
     if (value === undefined) return otherwise;
-    if (!NAME.test(value)) throw new PeerListError(`invalid ${name} "${value}" for ${node}`);
+    if (!NAME_PATTERN.test(value)) throw new PeerListError(`invalid ${name} "${value}" for ${node}`);
     return value;
   };
   const peerPort = parsePort(port, node);

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '@torc/base/group-by';
-import type { NamedReport } from '@torc/node/replication/recovery/recovery';
+import type { PartitionReplicaReport } from '@torc/node/replication/recovery/recovery';
 import { type StuckPartition, stuckPartitions } from '@torc/node/replication/recovery/stuck-partitions';
 import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
@@ -15,10 +15,14 @@ export type { StuckPartition };
  * Sends a command with the operator's credentials. Returns the reply text, with a leading `-` for an error. Rejects
  * with an `AskError`.
  */
-export type AskNode = (at: { host: string; port: number }, words: readonly string[], waitMs: number) => Promise<string>;
+export type SendCommand = (
+  at: { host: string; port: number },
+  words: readonly string[],
+  waitMs: number,
+) => Promise<string>;
 
 const WAIT_MS = 10_000;
-const NEXT = 'all members must be running; start a member that lost its disk on an empty directory';
+const REMEDY = 'all members must be running; start a member that lost its disk on an empty directory';
 
 /**
  * Maximum rounds of recovery steps. A partition can need several rounds: a damaged block must be discarded first, which
@@ -31,9 +35,9 @@ const ROUND_MS = 250;
  * Finds the partitions that cannot elect a leader. Rejects with an `AskError` unless every member reports the state of
  * all its replicas, because an unreported replica might hold the best copy of a partition.
  */
-export async function findStuck(status: Status, ask: AskNode): Promise<StuckPartition[]> {
+export async function findStuckPartitions(status: Status, ask: SendCommand): Promise<StuckPartition[]> {
   const reports = (status.ring?.members ?? []).map(async ({ node, seats }) => {
-    const own = JSON.parse(await askMember(status, ask, node, [])) as NamedReport[];
+    const own = JSON.parse(await askMember(status, ask, node, [])) as PartitionReplicaReport[];
     if (own.length === seats) return [node, own] as const;
     throw new AskError(
       `${node} has not determined its recovery status yet (whether it may be missing writes)`,
@@ -47,10 +51,10 @@ export async function findStuck(status: Status, ask: AskNode): Promise<StuckPart
  * Makes the partitions in `agreed` able to elect a leader again, accepting that they may lose writes. No other
  * partition is changed. Returns those of the partitions that still cannot elect a leader.
  */
-export async function acceptLoss(
+export async function recoverWithDataLoss(
   status: Status,
   agreed: readonly StuckPartition[],
-  ask: AskNode,
+  ask: SendCommand,
 ): Promise<readonly StuckPartition[]> {
   const names = new Set(agreed.map(nameOf));
   let stuck = agreed;
@@ -63,7 +67,7 @@ export async function acceptLoss(
     });
     await Promise.all(sent);
     await sleep(ROUND_MS);
-    stuck = (await findStuck(status, ask)).filter((one) => names.has(nameOf(one)));
+    stuck = (await findStuckPartitions(status, ask)).filter((one) => names.has(nameOf(one)));
   }
   return stuck;
 }
@@ -72,13 +76,18 @@ function nameOf({ placementClass, partition }: StuckPartition): string {
   return `${partition} ${placementClass}`;
 }
 
-async function askMember({ places }: Status, ask: AskNode, node: string, words: readonly string[]): Promise<string> {
+async function askMember(
+  { places }: Status,
+  ask: SendCommand,
+  node: string,
+  words: readonly string[],
+): Promise<string> {
   const place = places?.[node];
   if (place === undefined) throw new AskError(`cannot contact member ${node} for recovery: its address is unknown`);
   const endpoint = { host: place.host, port: place.respPort };
   const answer = await ask(endpoint, ['TORC.RECOVER', ...words], WAIT_MS).catch((error: unknown) => {
     throw error instanceof AskError && error.message.startsWith('nothing is listening')
-      ? new AskError(error.message, NEXT)
+      ? new AskError(error.message, REMEDY)
       : error;
   });
   if (answer.startsWith('-')) throw new AskError(`${node} rejected the request: ${answer.slice(1)}`);

@@ -5,33 +5,33 @@
  *    it.
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
-import { LAYOUT_CHANGES } from '@torc/base/ports/transport';
-import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/change-results';
+import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import type { ChangeOptions, ChangeRequest, ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
 import { LAYOUT_CHANGE_FORMAT } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
-import { nextMemberShards } from '@torc/node/admin/sharding-on-growth';
+import { mayShardOnNextJoin } from '@torc/node/admin/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { sharesPort } from './founding.ts';
-import { admitted, answerOfMember, askAtPeerPort, type JoinAnswer, JoinRefusal } from './join-answer.ts';
+import { sharesPort } from './bootstrap-registry.ts';
+import { admittedAnswer, memberListAnswer, usePeerPortRefusal, type JoinAnswer, JoinRefusal } from './join-answer.ts';
 import {
-  candidateAt,
+  queryCandidateOrRefusal,
   type MemberChanges,
-  type Order,
-  refusalOfRelease,
-  timed,
-  type TimedPlan,
+  type ChangeCommand,
+  refusalIfTooOld,
+  withDurationEstimate,
+  type PlanWithEstimate,
 } from './member-changes.ts';
 import { addressText } from './node-address.ts';
 import { type ListedMember, type MemberAddress, MAX_MEMBERS } from './peer-list.ts';
-import type { Release } from './questions.ts';
-import type { RollCall } from './roll-call.ts';
-import { hasAddresses, joiningNode } from './roster.ts';
+import type { ReleaseFeatures } from './peer-requests.ts';
+import type { AddressExchange } from './address-exchange.ts';
+import { hasAddresses, toJoiningNode } from './topology-members.ts';
 
 export interface RingChangesParts {
   readonly ring: RingApi;
   readonly view: RingView;
-  readonly roll: RollCall;
+  readonly addressExchange: AddressExchange;
   readonly dialer: PeerDialer;
   /** The ring's founding members, as given to this node at startup. */
   readonly founders: readonly ListedMember[];
@@ -39,12 +39,12 @@ export interface RingChangesParts {
   readonly mayJoin: (node: string) => boolean;
 }
 
-interface Asked {
+interface ResolvedChange {
   readonly request: ChangeRequest;
   readonly options: ChangeOptions;
 }
 
-const ALREADY_RING: Refused = {
+const ALREADY_RING: RefusedChange = {
   refused: 'invalid',
   message:
     '--sharded and --unsharded apply only when a standalone node becomes a ring: use torc db shard or torc db unshard instead',
@@ -57,15 +57,15 @@ export class RingChanges implements MemberChanges {
     this.#parts = parts;
   }
 
-  async plan(order: Order): Promise<TimedPlan | Refused> {
+  async plan(order: ChangeCommand): Promise<PlanWithEstimate | RefusedChange> {
     const { growth } = this.#parts.ring;
-    const asked = await this.#asked(order);
+    const asked = await this.#resolve(order);
     const plan = 'refused' in asked ? asked : await growth.plan(asked.request, asked.options);
-    return 'refused' in plan ? plan : timed(plan, growth.list());
+    return 'refused' in plan ? plan : withDurationEstimate(plan, growth.list());
   }
 
-  async apply(order: Order): Promise<ChangeStatus | Refused> {
-    const asked = await this.#asked(order);
+  async apply(order: ChangeCommand): Promise<ChangeStatus | RefusedChange> {
+    const asked = await this.#resolve(order);
     return 'refused' in asked ? asked : this.#parts.ring.growth.apply(asked.request, asked.options);
   }
 
@@ -74,15 +74,15 @@ export class RingChanges implements MemberChanges {
    * a `JoinRefusal` if the request is rejected, for example because the node is not a member.
    */
   answerJoin(asker: ListedMember): JoinAnswer {
-    const { ring, view, roll, founders } = this.#parts;
-    const { addresses, members } = roll;
+    const { ring, view, addressExchange, founders } = this.#parts;
+    const { addresses, members } = addressExchange;
     if (!this.#isMember(asker.node))
-      throw askAtPeerPort(asker.node, addresses.of(ring.nameOf(ring.actor))?.peerPort ?? 0);
-    const mayReturn = addresses.mayReturn(asker.node, asker, ring.monotonicMs());
+      throw usePeerPortRefusal(asker.node, addresses.of(ring.nameOf(ring.actor))?.peerPort ?? 0);
+    const mayReturn = addresses.mayRejoin(asker.node, asker, ring.monotonicMs());
     const isListEnough = !hasAddresses(view.topology) && ring.databases.isAlwaysSharded;
-    if (isListEnough) return answerOfMember(founders, asker, mayReturn);
-    answerOfMember(members, asker, mayReturn);
-    if (hasAddresses(view.topology)) return admitted(view.bytes);
+    if (isListEnough) return memberListAnswer(founders, asker, mayReturn);
+    memberListAnswer(members, asker, mayReturn);
+    if (hasAddresses(view.topology)) return admittedAnswer(view.bytes);
     // The member list does not say which databases are unsharded, so the asker needs the topology, with addresses.
     void ring.growth.storeAddresses({ addresses: this.#addresses() });
     return { state: 'waiting', here: 0, expected: 0, ask: [], why: "the ring is storing its members' addresses" };
@@ -92,7 +92,7 @@ export class RingChanges implements MemberChanges {
    * Answers a join request from a member or a new node. A new node asks to be added to the ring by sending its free
    * disk space, `freeBytes`. Without that value it is rejected.
    */
-  async admit(asker: ListedMember, freeBytes: number | undefined, release: Release): Promise<JoinAnswer> {
+  async admit(asker: ListedMember, freeBytes: number | undefined, release: ReleaseFeatures): Promise<JoinAnswer> {
     if (this.#isMember(asker.node)) return this.answerJoin(asker);
     if (freeBytes === undefined)
       throw new JoinRefusal(
@@ -101,9 +101,9 @@ export class RingChanges implements MemberChanges {
       );
     if (!this.#parts.mayJoin(asker.node)) return this.#waitForAdd(asker);
     const options = { addresses: this.#addresses(), freeBytes };
-    const refusal = this.#tooOld(asker, release) ?? this.#clash(asker);
-    const outcome = refusal ?? (await this.#parts.ring.growth.admit(joiningNode(asker), options));
-    if (!('refused' in outcome)) return admitted(outcome.topology);
+    const refusal = this.#refusalIfTooOld(asker, release) ?? this.#addressConflict(asker);
+    const outcome = refusal ?? (await this.#parts.ring.growth.admit(toJoiningNode(asker), options));
+    if (!('refused' in outcome)) return admittedAnswer(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
   }
 
@@ -117,37 +117,37 @@ export class RingChanges implements MemberChanges {
     return { state: 'waiting', here: 0, expected: 0, ask: Object.values(this.#addresses()), why };
   }
 
-  async #asked(order: Order): Promise<Asked | Refused> {
+  async #resolve(order: ChangeCommand): Promise<ResolvedChange | RefusedChange> {
     if (!('at' in order)) return { request: order, options: { addresses: this.#addresses() } };
     if (order.kind === 'add' && order.pins !== undefined) return ALREADY_RING;
-    const candidate = this.#clash(order.at) ?? (await candidateAt(this.#parts.dialer, order.at));
+    const candidate = this.#addressConflict(order.at) ?? (await queryCandidateOrRefusal(this.#parts.dialer, order.at));
     if ('refused' in candidate) return candidate;
     const { member, freeBytes } = candidate;
-    const node = joiningNode(member);
+    const node = toJoiningNode(member);
     const request: ChangeRequest =
       order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
-    const refusal = this.#tooOld(member, candidate) ?? this.#clash(member);
+    const refusal = this.#refusalIfTooOld(member, candidate) ?? this.#addressConflict(member);
     return refusal ?? { request, options: { addresses: this.#addresses(), freeBytes } };
   }
 
-  #tooOld({ node }: ListedMember, release: Release): Refused | undefined {
+  #refusalIfTooOld({ node }: ListedMember, release: ReleaseFeatures): RefusedChange | undefined {
     const { topology } = this.#parts.view;
     const { allowsCollections, formatNumber } = topology;
     if (
-      (formatNumber >= LAYOUT_CHANGE_FORMAT || nextMemberShards(topology)) &&
-      release.features?.includes(LAYOUT_CHANGES) !== true
+      (formatNumber >= LAYOUT_CHANGE_FORMAT || mayShardOnNextJoin(topology)) &&
+      release.features?.includes(FEATURE_LAYOUT_CHANGES) !== true
     )
       return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
-    return allowsCollections === true ? refusalOfRelease(node, release) : undefined;
+    return allowsCollections === true ? refusalIfTooOld(node, release) : undefined;
   }
 
   /** Returns the reason why a new member cannot use this address, if there is one. */
-  #clash(address: MemberAddress): Refused | undefined {
-    const places = Object.entries(this.#parts.roll.addresses.all);
+  #addressConflict(address: MemberAddress): RefusedChange | undefined {
+    const places = Object.entries(this.#parts.addressExchange.addresses.all);
     const [name, place] = places.find(([, other]) => sharesPort(other, address)) ?? [];
     if (place !== undefined) {
-      const cure = `If it lost its disk, start it with --node ${name} and --join to rebuild it. Run "torc moves" to see the membership changes in progress`;
-      return { refused: 'invalid', message: `${addressText(place)} is the address of the member ${name}. ${cure}` };
+      const remedy = `If it lost its disk, start it with --node ${name} and --join to rebuild it. Run "torc moves" to see the membership changes in progress`;
+      return { refused: 'invalid', message: `${addressText(place)} is the address of the member ${name}. ${remedy}` };
     }
     if (places.length < MAX_MEMBERS) return undefined;
     return { refused: 'invalid', message: `a ring has at most ${MAX_MEMBERS} members: remove one first` };
@@ -158,7 +158,7 @@ export class RingChanges implements MemberChanges {
   }
 
   #addresses(): Record<string, string> {
-    const places = Object.entries(this.#parts.roll.addresses.all);
+    const places = Object.entries(this.#parts.addressExchange.addresses.all);
     return Object.fromEntries(places.map(([name, place]) => [name, addressText(place)]));
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { Level } from 'pino';
 
-export interface Event {
+export interface LogEvent {
   readonly level: Level;
   /** The human-readable message. */
   readonly text: string;

@@ -6,7 +6,7 @@
  * 3. A partially written line is completed before the next one begins.
  */
 import { writeSync } from 'node:fs';
-import { codeOf } from '../process/error-code.ts';
+import { errorCodeOf } from '../process/error-code.ts';
 
 /** Maximum size of the lines that wait for a full pipe. Published in `docs/reference/limits.md`. */
 const MAX_QUEUED_BYTES = 1024 * 1024;
@@ -50,8 +50,8 @@ export class LogOutput {
     try {
       this.#writeQueue();
     } catch (error) {
-      if (codeOf(error) === '') throw error;
-      if (codeOf(error) === 'EAGAIN') this.#retryLater();
+      if (errorCodeOf(error) === '') throw error;
+      if (errorCodeOf(error) === 'EAGAIN') this.#retryLater();
       else this.#dropQueue();
       return;
     }

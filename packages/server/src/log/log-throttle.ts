@@ -1,11 +1,11 @@
 /** Rate-limits log events that a remote party can trigger repeatedly, and counts the suppressed ones. */
 
-const PAUSE_MS = 10_000;
+const INTERVAL_MS = 10_000;
 
 export class LogThrottle {
   readonly #nowMs: () => number;
   #emittedMs = Number.NEGATIVE_INFINITY;
-  #untold = 0;
+  #suppressed = 0;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -17,12 +17,12 @@ export class LogThrottle {
    */
   emit(emit: (untold: number) => void): void {
     const nowMs = this.#nowMs();
-    if (nowMs - this.#emittedMs < PAUSE_MS) {
-      this.#untold += 1;
+    if (nowMs - this.#emittedMs < INTERVAL_MS) {
+      this.#suppressed += 1;
       return;
     }
-    emit(this.#untold);
+    emit(this.#suppressed);
     this.#emittedMs = nowMs;
-    this.#untold = 0;
+    this.#suppressed = 0;
   }
 }

@@ -1,6 +1,6 @@
 /** Writes each event as a log line with its name, fields and message. */
 import { pino, type Logger } from 'pino';
-import { EVENTS, type Event, type EventFields, type EventName } from './events.ts';
+import { EVENTS, type LogEvent, type EventFields, type EventName } from './events.ts';
 
 export class NodeLog {
   readonly #logger: Logger;
@@ -11,7 +11,7 @@ export class NodeLog {
 
   /** Logs an event. With `isRepeat`, it is logged at level `debug` instead of its usual level. */
   emit<E extends EventName>(event: E, fields: EventFields<E>, isRepeat = false): void {
-    const { level, text }: Event = EVENTS[event];
+    const { level, text }: LogEvent = EVENTS[event];
     const shown: Readonly<Record<string, string | number | undefined>> = { event, ...fields };
     this.#logger[isRepeat ? 'debug' : level](shown, text);
   }

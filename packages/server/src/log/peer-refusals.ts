@@ -6,7 +6,7 @@ import { LogThrottle } from './log-throttle.ts';
  * Returns a callback that logs a rejected peer connection. Its `peer` argument is undefined if the handshake has an
  * unknown version.
  */
-export function logRefusals(
+export function peerRefusalLogger(
   log: NodeLog,
   nowMs: () => number,
 ): (peer: { readonly node: string } | undefined, why: string) => void {

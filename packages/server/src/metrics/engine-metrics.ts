@@ -1,5 +1,5 @@
 /** Storage engine metrics: data size, write volume, backlog and faults. */
-import { type Metric, metricsOf, type Sample } from './metric.ts';
+import { type Metric, defineMetrics, type Sample } from './metric.ts';
 
 /**
  * The metrics report at most this many of the LSM tree's sorted runs individually. The tree has more runs than this
@@ -7,7 +7,7 @@ import { type Metric, metricsOf, type Sample } from './metric.ts';
  */
 const MAX_RUNS = 40;
 
-export const ENGINE_METRICS: readonly Metric[] = metricsOf({
+export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
   torc_keys: {
     help: 'Number of keys, by database. An expired key is counted until the background sweep deletes it.',
     labels: ['db'],

@@ -3,7 +3,7 @@
  * time they read the same statistics as INFO and TORC.STATUS.
  */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
-import type { Observation } from './observation.ts';
+import type { MetricsSnapshot } from './metrics-snapshot.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -23,7 +23,7 @@ type Reading<From> =
  */
 type MetricRow<From> = Reading<From> & { readonly help: string; readonly labels?: readonly string[] };
 
-export type Metric<From = Observation> = MetricRow<From> & {
+export type Metric<From = MetricsSnapshot> = MetricRow<From> & {
   readonly name: string;
   readonly type: 'gauge' | 'counter' | 'histogram';
 };
@@ -33,7 +33,9 @@ export type Metric<From = Observation> = MetricRow<From> & {
  * histogram. Otherwise it is a counter if its name ends with `_total`, following the Prometheus convention, and a gauge
  * if not.
  */
-export function metricsOf<From>(rows: Readonly<Record<`torc_${string}`, MetricRow<From>>>): readonly Metric<From>[] {
+export function defineMetrics<From>(
+  rows: Readonly<Record<`torc_${string}`, MetricRow<From>>>,
+): readonly Metric<From>[] {
   return Object.entries(rows).map(([name, row]) => {
     const type = name.endsWith('_total') ? 'counter' : 'gauge';
     return { ...row, name, type: 'durations' in row ? 'histogram' : type };
@@ -44,7 +46,7 @@ export function metricsOf<From>(rows: Readonly<Record<`torc_${string}`, MetricRo
  * Returns the counts with 0 added for missing names. Prometheus detects no increase in a series whose first sample is
  * above 0, so otherwise the first error of each kind would trigger no alert.
  */
-export function withZeros<Name extends string>(
+export function withZeroCounts<Name extends string>(
   names: readonly Name[],
   counts: ReadonlyMap<Name, number>,
 ): readonly (readonly [name: Name, count: number])[] {

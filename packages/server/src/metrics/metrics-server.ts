@@ -2,7 +2,7 @@
  * The HTTP server for monitoring: `/metrics` for Prometheus, `/health` and `/ready` for supervisors and load balancers,
  * `/caught-up` and `/can-stop` for rolling restarts. It has its own address and port, and is read-only.
  *
- * A scrape reads existing counters in one event-loop turn. The page is cached for `FRESH_MS`, so frequent scrapes do
+ * A scrape reads existing counters in one event-loop turn. The page is cached for `CACHE_MS`, so frequent scrapes do
  * not slow down clients.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -12,15 +12,15 @@ import type { RolloutStatus } from '@torc/node/admin/rollout';
 import { listen } from '../net/listen.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
-import { isReady, type Observed } from './observation.ts';
-import { CONTENT_TYPE, renderPage } from './page.ts';
+import { isReady, type MetricSources } from './metrics-snapshot.ts';
+import { CONTENT_TYPE, renderMetricsPage } from './page.ts';
 
 /** Time to receive a request. Published in `docs/reference/limits.md`. */
 const REQUEST_MS = 5000;
 /** Interval between checks for requests that arrive too slowly. The default of Node.js is 30 s. */
 const TIMEOUT_CHECK_MS = 1000;
 const HEADER_BYTES = 8 * 1024;
-const FRESH_MS = 100;
+const CACHE_MS = 100;
 
 const PLAIN = 'text/plain; charset=utf-8';
 
@@ -31,7 +31,7 @@ interface Answer {
 }
 
 interface Sources {
-  readonly observed: Observed;
+  readonly observed: MetricSources;
   readonly page: () => Promise<string>;
   readonly rollout: RolloutProbes;
 }
@@ -48,7 +48,7 @@ export class MetricsServer {
   }
 
   /** Starts listening. Port 0 picks a free port. */
-  static async open(host: string, port: number, observed: Observed): Promise<MetricsServer> {
+  static async open(host: string, port: number, observed: MetricSources): Promise<MetricsServer> {
     const sources = { observed, page: cachedPage(observed), rollout: new RolloutProbes(observed) };
     const limit = new ConnectionLimit();
     const server = createServer(
@@ -131,21 +131,21 @@ function whyNotReady(recoveryStatus: string | undefined): string {
     : `the node's recovery status is ${recoveryStatus}; it must be "sound" for the node to be ready`;
 }
 
-function cachedPage(observed: Observed): () => Promise<string> {
+function cachedPage(observed: MetricSources): () => Promise<string> {
   let last: { readonly atMs: number; readonly text: Promise<string> } | undefined;
   return () => {
     const atMs = performance.now();
-    if (last === undefined || atMs - last.atMs >= FRESH_MS) last = { atMs, text: renderPage(observed) };
+    if (last === undefined || atMs - last.atMs >= CACHE_MS) last = { atMs, text: renderMetricsPage(observed) };
     return last.text;
   };
 }
 
 /** The checks behind `/caught-up` and `/can-stop`. Each returns the reason for a 503, or `undefined` for a 200. */
 class RolloutProbes {
-  readonly #observed: Observed;
+  readonly #observed: MetricSources;
   #survey: Promise<RolloutStatus> | undefined;
 
-  constructor(observed: Observed) {
+  constructor(observed: MetricSources) {
     this.#observed = observed;
   }
 

@@ -1,7 +1,7 @@
 /** Metrics of the background work scheduler. */
-import { type Metric, metricsOf } from './metric.ts';
+import { type Metric, defineMetrics } from './metric.ts';
 
-export const PACING_METRICS: readonly Metric[] = metricsOf({
+export const PACING_METRICS: readonly Metric[] = defineMetrics({
   torc_foreground_p99_seconds: {
     help: '99th percentile duration of event-loop turns and commits. The series labelled "last" covers the latest 250 ms interval in which the node was active. The series labelled "usual" is the baseline, measured without background work.',
     labels: ['of'],

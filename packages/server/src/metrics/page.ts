@@ -6,7 +6,7 @@ import type { DurationHistogram } from '@torc/base/duration-histogram';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ENGINE_METRICS } from './engine-metrics.ts';
 import type { Labels, Metric, Sample } from './metric.ts';
-import { observe, type Observed } from './observation.ts';
+import { takeMetricsSnapshot, type MetricSources } from './metrics-snapshot.ts';
 import { PACING_METRICS } from './pacing-metrics.ts';
 import { PROCESS_METRICS } from './process-metrics.ts';
 import { PUBSUB_METRICS } from './pubsub-metrics.ts';
@@ -29,8 +29,8 @@ interface Line {
 export const CONTENT_TYPE: string = Registry.PROMETHEUS_CONTENT_TYPE;
 
 /** Renders the page with the current values. */
-export async function renderPage(observed: Observed): Promise<string> {
-  const now = observe(observed);
+export async function renderMetricsPage(observed: MetricSources): Promise<string> {
+  const now = takeMetricsSnapshot(observed);
   const registry = new Registry();
   const add = <From>(metrics: readonly Metric<From>[], from: From): void => {
     for (const metric of metrics) registry.registerMetric(new ReadMetric(metric, linesOf(metric, from)));

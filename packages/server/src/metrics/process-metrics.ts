@@ -1,7 +1,7 @@
 /** Process metrics: identity, start time, CPU, memory, event loop lag and background jobs. */
-import { type Metric, metricsOf, type Sample } from './metric.ts';
+import { type Metric, defineMetrics, type Sample } from './metric.ts';
 
-export const PROCESS_METRICS: readonly Metric[] = metricsOf({
+export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
   torc_info: {
     help: 'Always 1. The labels identify the process; node and cluster are empty on a standalone node.',
     labels: ['version', 'node', 'cluster'],

@@ -1,7 +1,7 @@
 /** Metrics of publish and subscribe. */
-import { type Metric, metricsOf } from './metric.ts';
+import { type Metric, defineMetrics } from './metric.ts';
 
-export const PUBSUB_METRICS: readonly Metric[] = metricsOf({
+export const PUBSUB_METRICS: readonly Metric[] = defineMetrics({
   torc_pubsub_subscribers: {
     help: 'Connections that have at least one subscription.',
     read: ({ info }) => info.node.broker.subscriptions.subscribers,
@@ -33,6 +33,6 @@ export const PUBSUB_METRICS: readonly Metric[] = metricsOf({
   },
   torc_pubsub_disconnected_total: {
     help: 'Subscribers that were disconnected because they read too slowly.',
-    read: ({ info }) => info.inboxes.cutOff,
+    read: ({ info }) => info.inboxes.evictions,
   },
 });

@@ -2,7 +2,7 @@
 import type { CommandCounts } from '../admin/info/command-stats.ts';
 import { REJECTION_CODES } from '@torc/commands/render';
 import type { ServerInfo } from '../admin/server-info.ts';
-import { type Labels, type Metric, metricsOf, withZeros } from './metric.ts';
+import { type Labels, type Metric, defineMetrics, withZeroCounts } from './metric.ts';
 
 /**
  * The error codes in `docs/reference/errors.md`. Their counters are exported from the start, with value 0. Other codes
@@ -30,7 +30,7 @@ export const ERROR_CODES: readonly string[] = [
   'NOTBUSY',
 ];
 
-export const RESP_METRICS: readonly Metric[] = metricsOf({
+export const RESP_METRICS: readonly Metric[] = defineMetrics({
   torc_connections: {
     help: 'Open client connections.',
     read: ({ info }) => info.connections(),
@@ -105,7 +105,7 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
   torc_errors_total: {
     help: 'Error replies, by code. ERR is a client error; the runbook explains the others. Reset by CONFIG RESETSTAT.',
     labels: ['code'],
-    read: ({ info }) => withZeros(ERROR_CODES, info.stats.errors).map(([code, count]) => [{ code }, count]),
+    read: ({ info }) => withZeroCounts(ERROR_CODES, info.stats.errors).map(([code, count]) => [{ code }, count]),
   },
   torc_slow_commands_total: {
     help: 'Commands that took longer than slowlog-log-slower-than. SLOWLOG GET shows the most recent ones.',

@@ -1,11 +1,11 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
-import { unconvergedOf } from '@torc/node/admin/ring-status';
-import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
+import { convergenceBacklogOf } from '@torc/node/admin/ring-status';
+import type { OutcomeLabel, RequestKind } from '@torc/node/routing/request-counts';
 import { REJECTION_CODES } from '@torc/commands/render';
-import { type Metric, metricsOf, type Sample, withZeros } from './metric.ts';
-import type { Observation } from './observation.ts';
+import { type Metric, defineMetrics, type Sample, withZeroCounts } from './metric.ts';
+import type { MetricsSnapshot } from './metrics-snapshot.ts';
 
-type Ring = NonNullable<Observation['ring']>;
+type Ring = NonNullable<MetricsSnapshot['ring']>;
 
 const KINDS: readonly RequestKind[] = ['read', 'write'];
 const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
@@ -15,13 +15,13 @@ const VERDICTS = ['equal', 'differs', 'unknown'] as const;
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
 /** The failure outcomes of requests. Their counters are exported with value 0 even before they first occur. */
-const FAILURES = [...(Object.keys(REJECTION_CODES) as EndedHow[]), 'needs-register', 'elsewhere', 'other'] as const;
-const ENDS: Readonly<Record<RequestKind, readonly EndedHow[]>> = {
+const FAILURES = [...(Object.keys(REJECTION_CODES) as OutcomeLabel[]), 'needs-register', 'elsewhere', 'other'] as const;
+const ENDS: Readonly<Record<RequestKind, readonly OutcomeLabel[]>> = {
   read: ['answered', ...FAILURES],
   write: ['applied', 'unknown', ...FAILURES],
 };
 
-export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
+export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_ring_member_up: {
     help: '1 if this node can reach the given member. The metric includes this node itself. Different nodes may report different values for about a second, or throughout a network partition.',
     labels: ['member'],
@@ -112,7 +112,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     help: 'Number of pending items on this node that block torc converge: lagging followers, replicas without a leader, hints, partitions with a replica moved to a spare node, and followers with differing data. The ring has converged when this is 0 on all nodes.',
     labels: ['kind'],
     read: ({ leaders, moves }) => {
-      const { behind, leaderless, hints } = unconvergedOf(leaders);
+      const { behind, leaderless, hints } = convergenceBacklogOf(leaders);
       const differing = Object.values(leaders.differing ?? {}).reduce((sum, count) => sum + count, 0);
       const counts = { behind, leaderless, hints, displaced: moves.ledAwayFromHome, differing };
       return Object.entries(counts).map(([kind, count]) => [{ kind }, count]);
@@ -157,7 +157,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     labels: ['request', 'outcome'],
     read: ({ requests }) =>
       KINDS.flatMap((request) =>
-        withZeros(ENDS[request], requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
+        withZeroCounts(ENDS[request], requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
       ),
   },
   torc_ring_requests_carried_total: {
@@ -171,7 +171,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
   torc_ring_exchanges_total: {
     help: 'Times that a replica on this node synchronized with its leader, by outcome. equal: nothing had to be copied; complete: changes were copied; aborted: the copy was interrupted.',
     labels: ['outcome'],
-    read: ({ exchanges }) => withZeros(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
+    read: ({ exchanges }) => withZeroCounts(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
   },
   torc_ring_peer_queue_bytes: {
     help: 'Bytes queued for sending to a member. bulk: pub/sub messages, which are dropped above 32 MiB; urgent: all other traffic, with a limit of 64 MiB.',

@@ -5,7 +5,7 @@ import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { type Endpoint, endpointText } from './endpoint.ts';
-import { lookupHost } from './host-names.ts';
+import { lookupHost } from './host-resolver.ts';
 
 /** Maximum reply size. The status of a ring with 16,384 partitions takes 0.5 MiB. */
 const MAX_BYTES = 16 * 1024 * 1024;
@@ -14,18 +14,18 @@ const MAX_BYTES = 16 * 1024 * 1024;
 export class AskError extends Error {
   override readonly name = 'AskError';
   /** The remedy to show to the user. */
-  readonly next: string;
+  readonly remedy: string;
   /** Whether the server accepted the connection before it failed. */
   wasReached = false;
 
-  constructor(message: string, next: string = '') {
+  constructor(message: string, remedy: string = '') {
     super(message);
-    this.next = next;
+    this.remedy = remedy;
   }
 
   /** The message and the remedy in one line. */
   get line(): string {
-    return this.next === '' ? this.message : `${this.message}: ${this.next}`;
+    return this.remedy === '' ? this.message : `${this.message}: ${this.remedy}`;
   }
 }
 
@@ -33,9 +33,9 @@ export class AskError extends Error {
 export async function askServer(
   endpoint: Endpoint,
   words: readonly string[],
-  { waitMs, next = '' }: { readonly waitMs: number; readonly next?: string },
+  { waitMs, remedy = '' }: { readonly waitMs: number; readonly remedy?: string },
 ): Promise<string> {
-  return replyText(await exchange(endpoint, words, waitMs, next));
+  return replyText(await exchange(endpoint, words, waitMs, remedy));
 }
 
 /** Converts a RESP reply to text. An error reply gets a leading `-`. */
@@ -45,7 +45,7 @@ export function replyText(reply: Reply): string {
 }
 
 /** Resolves with the first complete reply. */
-function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: number, next: string): Promise<Reply> {
+function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: number, remedy: string): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const where = endpointText({ host, port });
     const socket = connect({ host, port, lookup: lookupHost });
@@ -71,7 +71,7 @@ function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: nu
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error instanceof AskError) reject(error);
-      else if (error.code === 'ECONNREFUSED') reject(new AskError(`nothing is listening on ${where}`, next));
+      else if (error.code === 'ECONNREFUSED') reject(new AskError(`nothing is listening on ${where}`, remedy));
       else reject(lost(`request to ${where} failed: ${error.message}`));
     });
     socket.on('close', () => {

@@ -5,11 +5,11 @@
 import { createServer, type Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_CONNECTION_RATE, DEFAULT_TLS_CONNECTION_RATE } from '../serve-defaults.ts';
-import type { ClientTls } from '../tls/node-tls.ts';
+import type { ClientTlsSettings } from '../tls/node-tls.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
-import { Admission } from './admission.ts';
+import { ConnectionRateLimiter } from './connection-rate-limiter.ts';
 import { Listeners } from './listen.ts';
-import { readInPlace } from './read-in-place.ts';
+import { withSharedReadBuffer } from './shared-read-buffer.ts';
 
 /**
  * Timeout of a TLS handshake. It is long because a client machine that opens thousands of connections at once is slow
@@ -20,7 +20,12 @@ const MAX_KNOWN = 10_000;
 /** Idle time before TCP keepalive probes start, which detect clients that vanished without closing. */
 const KEEP_ALIVE_MS = 300_000;
 
-const TAKEN_SO = { allowHalfOpen: true, pauseOnConnect: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
+const SOCKET_OPTIONS = {
+  allowHalfOpen: true,
+  pauseOnConnect: true,
+  keepAlive: true,
+  keepAliveInitialDelay: KEEP_ALIVE_MS,
+};
 
 export interface ClientPortOptions {
   readonly host: string;
@@ -28,56 +33,56 @@ export interface ClientPortOptions {
   readonly bind?: readonly string[] | undefined;
   /** The port for clients without TLS. 0 picks a free port. */
   readonly port: number;
-  readonly tls?: ClientTls | undefined;
+  readonly tls?: ClientTlsSettings | undefined;
   /** Maximum new connections per second. */
   readonly connectionRate?: number | undefined;
   readonly tlsConnectionRate?: number | undefined;
 }
 
-export interface SocketTaker {
+export interface SocketHandler {
   take(socket: Socket): void;
   /**
-   * Rejects a connection that exceeds the connection limit or has waited too long for admission. `canBeTold` says
+   * Rejects a connection that exceeds the connection limit or has waited too long for admission. `canReply` says
    * whether an error reply can be sent first, which is possible only without TLS.
    */
-  refuse(socket: Socket, canBeTold: boolean): void;
+  refuse(socket: Socket, canReply: boolean): void;
 }
 
-export interface ClientTaker extends SocketTaker {
+export interface ClientHandler extends SocketHandler {
   /** The number of additional connections that the server can accept. */
-  room(): number;
+  freeSlots(): number;
 }
 
 export class ClientPorts {
   failedHandshakes = 0;
   readonly #options: ClientPortOptions;
-  readonly #taker: ClientTaker;
-  readonly #admissions: Admission<Socket>[] = [];
+  readonly #handler: ClientHandler;
+  readonly #admissions: ConnectionRateLimiter<Socket>[] = [];
   readonly #listeners: Listeners[] = [];
-  readonly #shaking = new Set<Socket>();
+  readonly #handshaking = new Set<Socket>();
   /** Addresses that have authenticated, the most recent last. */
   readonly #known = new Set<string>();
   readonly #clock: Clock;
 
-  constructor(clock: Clock, options: ClientPortOptions, taker: ClientTaker) {
+  constructor(clock: Clock, options: ClientPortOptions, handler: ClientHandler) {
     this.#clock = clock;
     this.#options = options;
-    this.#taker = taker;
+    this.#handler = handler;
   }
 
   /** The number of connections that are waiting for admission or in the TLS handshake. */
   get waiting(): number {
-    return this.#admissions.reduce((sum, { waiting }) => sum + waiting, this.#shaking.size);
+    return this.#admissions.reduce((sum, { waiting }) => sum + waiting, this.#handshaking.size);
   }
 
   /** Returns the bound ports. Rejects with the system error. */
   async listen(): Promise<{ readonly port: number; readonly tlsPort: number | undefined }> {
     const { port, tls, connectionRate = DEFAULT_CONNECTION_RATE } = this.#options;
     try {
-      const tlsPort = tls && (await this.#listenTls(tls, this.#taker));
+      const tlsPort = tls && (await this.#listenTls(tls, this.#handler));
       if (tlsPort === port) return { port, tlsPort };
-      const admit = (socket: Socket): void => this.#taker.take(readInPlace(socket));
-      const refuse = (socket: Socket): void => this.#taker.refuse(readInPlace(socket), true);
+      const admit = (socket: Socket): void => this.#handler.take(withSharedReadBuffer(socket));
+      const refuse = (socket: Socket): void => this.#handler.refuse(withSharedReadBuffer(socket), true);
       return { port: await this.#open(port, connectionRate, admit, refuse), tlsPort };
     } catch (error) {
       void this.close();
@@ -89,11 +94,11 @@ export class ClientPorts {
    * Opens a further port, which uses TLS if the node has a TLS port. Returns the bound port, or rejects with the system
    * error.
    */
-  listenAlso(port: number, taker: SocketTaker): Promise<number> {
+  listenAlso(port: number, handler: SocketHandler): Promise<number> {
     const { tls, connectionRate = DEFAULT_CONNECTION_RATE } = this.#options;
-    if (tls !== undefined) return this.#listenTls({ ...tls, port }, taker);
-    const admit = (socket: Socket): void => taker.take(socket.resume());
-    return this.#open(port, connectionRate, admit, (socket) => taker.refuse(socket.resume(), true));
+    if (tls !== undefined) return this.#listenTls({ ...tls, port }, handler);
+    const admit = (socket: Socket): void => handler.take(socket.resume());
+    return this.#open(port, connectionRate, admit, (socket) => handler.refuse(socket.resume(), true));
   }
 
   /**
@@ -108,28 +113,28 @@ export class ClientPorts {
 
   /** Stops listening, and closes the connections that are still waiting for admission or in the TLS handshake. */
   async close(): Promise<void> {
-    for (const socket of [...this.#admissions.flatMap((one) => one.close()), ...this.#shaking]) socket.destroy();
+    for (const socket of [...this.#admissions.flatMap((one) => one.close()), ...this.#handshaking]) socket.destroy();
     await Promise.all(this.#listeners.map((one) => one.close()));
   }
 
-  #listenTls({ port, certificates, authClients, failed }: ClientTls, taker: SocketTaker): Promise<number> {
+  #listenTls({ port, certificates, authClients, failed }: ClientTlsSettings, handler: SocketHandler): Promise<number> {
     const acceptor = new TlsAcceptor(certificates, authClients, 'clients');
     const admit = async (socket: Socket): Promise<void> => {
       const client = socket.remoteAddress ?? '';
       const late = this.#clock.setTimer(HANDSHAKE_MS, () => socket.destroy());
-      this.#shaking.add(socket);
+      this.#handshaking.add(socket);
       const outcome = await acceptor.accept(socket);
-      this.#shaking.delete(socket);
+      this.#handshaking.delete(socket);
       late.cancel();
       if ('problem' in outcome) {
         this.failedHandshakes += 1;
         return failed(client, outcome.problem);
       }
       if (outcome.hasCertificate) this.authenticated(client);
-      taker.take(outcome.socket);
+      handler.take(outcome.socket);
     };
     const { tlsConnectionRate = DEFAULT_TLS_CONNECTION_RATE } = this.#options;
-    const refuse = (socket: Socket): void => taker.refuse(socket, false);
+    const refuse = (socket: Socket): void => handler.refuse(socket, false);
     return this.#open(port, tlsConnectionRate, (socket) => void admit(socket), refuse);
   }
 
@@ -137,26 +142,26 @@ export class ClientPorts {
    * Aborts the oldest TLS handshake from an address that has never authenticated, so that idle connections cannot use
    * up the connection limit.
    */
-  #cutStranger(): boolean {
-    for (const socket of this.#shaking) {
+  #abortUnknownHandshake(): boolean {
+    for (const socket of this.#handshaking) {
       if (this.#known.has(socket.remoteAddress ?? '')) continue;
       socket.destroy();
-      return this.#shaking.delete(socket);
+      return this.#handshaking.delete(socket);
     }
     return false;
   }
 
   #open(port: number, perSecond: number, admit: OnSocket, refuse: OnSocket): Promise<number> {
-    const admission = new Admission({ clock: this.#clock, perSecond, admit, refuse });
+    const admission = new ConnectionRateLimiter({ clock: this.#clock, perSecond, admit, refuse });
     const arrive = (socket: Socket): void => {
       socket.on('error', () => socket.destroy());
       const isKnown = this.#known.size > 0 && this.#known.has(socket.remoteAddress ?? '');
       admission.arrive(socket, {
         isKnown,
-        hasRoom: this.waiting < this.#taker.room() || (isKnown && this.#cutStranger()),
+        hasRoom: this.waiting < this.#handler.freeSlots() || (isKnown && this.#abortUnknownHandshake()),
       });
     };
-    const listeners = new Listeners(() => createServer(TAKEN_SO, arrive));
+    const listeners = new Listeners(() => createServer(SOCKET_OPTIONS, arrive));
     this.#admissions.push(admission);
     this.#listeners.push(listeners);
     return listeners.listen(this.#options.bind ?? [this.#options.host], port);

@@ -19,7 +19,7 @@ export function endpointText({ host, port }: Endpoint): string {
 }
 
 /** Normalizes a host to lower case without brackets. Returns `undefined` if it is neither a name nor an address. */
-export function hostOf(text: string): string | undefined {
+export function normalizeHost(text: string): string | undefined {
   const host = (/^\[(.*:.*)\]$/.exec(text)?.[1] ?? text).toLowerCase();
   // Reject an IPv6 address with a zone id, such as fe80::1%eth0, because the zone id is meaningless on another machine.
   if (isIPv6(host)) return host.includes('%') ? undefined : new URL(`tcp://[${host}]`).hostname.slice(1, -1);

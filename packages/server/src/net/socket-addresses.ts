@@ -3,11 +3,11 @@ import type { SocketAddresses } from './client-socket.ts';
 import { type Endpoint, endpointText } from './endpoint.ts';
 
 /** The local address and port that a client connected to. */
-export interface Arrival extends Endpoint {
+export interface LocalEndpoint extends Endpoint {
   readonly isTls: boolean;
 }
 
-export function addressOf({ remoteAddress = '', remotePort = 0 }: SocketAddresses): string {
+export function remoteAddressOf({ remoteAddress = '', remotePort = 0 }: SocketAddresses): string {
   return endpointText({ host: remoteAddress, port: remotePort });
 }
 
@@ -15,7 +15,7 @@ export function localAddressOf({ localAddress = '', localPort = 0 }: SocketAddre
   return endpointText({ host: localAddress, port: localPort });
 }
 
-export function arrivalOf(socket: SocketAddresses | undefined, otherwise: Endpoint): Arrival {
+export function localEndpointOf(socket: SocketAddresses | undefined, otherwise: Endpoint): LocalEndpoint {
   const { localAddress: host = otherwise.host, localPort: port = otherwise.port } = socket ?? {};
   return { host, port, isTls: socket !== undefined && 'encrypted' in socket };
 }

@@ -20,12 +20,12 @@ export const NONCE_BYTES = 16;
  * How two nodes authenticate each other. With `tls`, the handshake runs inside mutual TLS, which has already
  * authenticated both sides.
  */
-export type Method = 'tls' | 'secret' | 'none';
-export type Purpose = 'frames' | 'question';
+export type AuthMethod = 'tls' | 'secret' | 'none';
+export type ConnectionPurpose = 'frames' | 'question';
 
-export interface Opening {
-  readonly purpose: Purpose;
-  readonly method: Method;
+export interface OpeningMessage {
+  readonly purpose: ConnectionPurpose;
+  readonly method: AuthMethod;
   readonly from: string;
   readonly to: string;
   /** The nonce, as a hexadecimal string. */
@@ -42,18 +42,18 @@ const REFUSALS = {
   'another-node': 'the node listening at that address is not the expected one: check the addresses of the peers',
 } as const;
 
-export type Refusal = keyof typeof REFUSALS;
+export type RefusalReason = keyof typeof REFUSALS;
 
 /**
  * What one side of the handshake does after receiving a line. `say` is the line to send back, if any. `end` is set if
  * the handshake is over, and holds its outcome. Otherwise the side waits for the next line.
  */
-export interface Step {
+export interface HandshakeStep {
   readonly say?: string;
-  readonly end?: { readonly peer: string } | { readonly refusal: Refusal };
+  readonly end?: { readonly peer: string } | { readonly refusal: RefusalReason };
 }
 
-export interface Side {
+export interface HandshakeCredentials {
   readonly secrets: readonly string[];
   /**
    * Present only if the connection uses TLS. `node` is the node name in the remote side's verified certificate, or
@@ -67,16 +67,16 @@ const CHALLENGE = /^CHALLENGE ([\da-f]{32})$/;
 const PROOF = /^PROOF((?: [\da-f]{64})+)$/;
 const WELCOME = /^WELCOME ([\w.-]{1,64})(?: ([\da-f]{64}))?$/;
 
-export function refusalText(refusal: Refusal): string {
+export function refusalText(refusal: RefusalReason): string {
   return `${refusal}: ${REFUSALS[refusal]}`;
 }
 
 export class DialerHandshake {
-  readonly #opening: Opening;
-  readonly #side: Side;
+  readonly #opening: OpeningMessage;
+  readonly #side: HandshakeCredentials;
   #challenge: string | undefined;
 
-  constructor(opening: Opening, side: Side) {
+  constructor(opening: OpeningMessage, side: HandshakeCredentials) {
     this.#opening = opening;
     this.#side = side;
   }
@@ -85,11 +85,12 @@ export class DialerHandshake {
     return openingLine(this.#opening);
   }
 
-  heard(line: string): Step {
+  receive(line: string): HandshakeStep {
     const { method, to } = this.#opening;
     const { secrets, certified } = this.#side;
     const refusal = /^REFUSED (\S+)$/.exec(line)?.[1];
-    if (refusal !== undefined) return failed(Object.hasOwn(REFUSALS, refusal) ? (refusal as Refusal) : 'malformed');
+    if (refusal !== undefined)
+      return failed(Object.hasOwn(REFUSALS, refusal) ? (refusal as RefusalReason) : 'malformed');
     if (method === 'secret' && this.#challenge === undefined) {
       this.#challenge = CHALLENGE.exec(line)?.[1];
       if (this.#challenge === undefined) return failed('malformed');
@@ -109,17 +110,17 @@ export class DialerHandshake {
   }
 }
 
-export interface AcceptorSide extends Side {
+export interface AcceptorCredentials extends HandshakeCredentials {
   readonly node: string;
-  readonly methods: readonly Method[];
+  readonly methods: readonly AuthMethod[];
   readonly nonce: string;
 }
 
 export class AcceptorHandshake {
-  readonly #side: AcceptorSide;
-  #opening: Opening | undefined;
+  readonly #side: AcceptorCredentials;
+  #opening: OpeningMessage | undefined;
 
-  constructor(side: AcceptorSide) {
+  constructor(side: AcceptorCredentials) {
     this.#side = side;
   }
 
@@ -127,19 +128,19 @@ export class AcceptorHandshake {
    * The first handshake line from the connecting node, once it has been parsed. Its content may not have been
    * authenticated yet.
    */
-  get opening(): Opening | undefined {
+  get opening(): OpeningMessage | undefined {
     return this.#opening;
   }
 
-  heard(line: string): Step {
-    return this.#opening === undefined ? this.#opened(line) : this.#proved(this.#opening, line);
+  receive(line: string): HandshakeStep {
+    return this.#opening === undefined ? this.#onOpening(line) : this.#onProof(this.#opening, line);
   }
 
-  #opened(line: string): Step {
+  #onOpening(line: string): HandshakeStep {
     const { methods, certified, nonce: challenge } = this.#side;
     const [, purpose, method, from = '', to = '', nonce] = OPENING.exec(line) ?? [];
     if (nonce === undefined) return refused('malformed');
-    const opening = { purpose: purpose as Purpose, method: method as Method, from, to, nonce };
+    const opening = { purpose: purpose as ConnectionPurpose, method: method as AuthMethod, from, to, nonce };
     this.#opening = opening;
     if (!methods.includes(opening.method) || (method === 'tls') !== (certified !== undefined)) {
       return refused('no-credentials');
@@ -148,7 +149,7 @@ export class AcceptorHandshake {
     return method === 'secret' ? { say: `CHALLENGE ${challenge}` } : this.#welcome(opening, '');
   }
 
-  #proved(opening: Opening, line: string): Step {
+  #onProof(opening: OpeningMessage, line: string): HandshakeStep {
     const { secrets, nonce, node } = this.#side;
     const proofs = PROOF.exec(line)?.[1]?.trim().split(' ');
     if (proofs === undefined) return refused('malformed');
@@ -160,18 +161,18 @@ export class AcceptorHandshake {
     return this.#welcome(opening, ` ${proofOf(common, `acceptor ${node}`, opening, nonce)}`);
   }
 
-  #welcome({ from, to }: Opening, proof: string): Step {
+  #welcome({ from, to }: OpeningMessage, proof: string): HandshakeStep {
     const { node } = this.#side;
     if (to !== ANY_NODE && to !== node) return refused('another-node');
     return { say: `WELCOME ${node}${proof}`, end: { peer: from } };
   }
 }
 
-function openingLine({ purpose, method, from, to, nonce }: Opening): string {
+function openingLine({ purpose, method, from, to, nonce }: OpeningMessage): string {
   return `${MAGIC} 1 ${purpose} ${method} ${from} ${to} ${nonce}`;
 }
 
-function proofOf(secret: string, role: string, opening: Opening, challenge: string): string {
+function proofOf(secret: string, role: string, opening: OpeningMessage, challenge: string): string {
   return createHmac('sha256', secret)
     .update(`${role}\n${openingLine(opening)}\n${challenge}`)
     .digest('hex');
@@ -181,10 +182,10 @@ function isSame(proof: string, expected: string): boolean {
   return proof.length === expected.length && timingSafeEqual(Buffer.from(proof), Buffer.from(expected));
 }
 
-function failed(refusal: Refusal): Step {
+function failed(refusal: RefusalReason): HandshakeStep {
   return { end: { refusal } };
 }
 
-function refused(refusal: Refusal): Step {
+function refused(refusal: RefusalReason): HandshakeStep {
   return { say: `REFUSED ${refusal}`, end: { refusal } };
 }

@@ -1,7 +1,7 @@
 /** The methods and credentials with which a node and its peers authenticate each other. */
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import type { Method } from './handshake.ts';
+import type { AuthMethod } from './handshake.ts';
 
 /** Maximum number of shared peer secrets. Published in `docs/reference/limits.md`. */
 const MAX_SECRETS = 4;
@@ -17,15 +17,19 @@ export interface PeerAuthOptions {
 
 export interface PeerCredentials {
   /** The accepted methods. Outgoing connections try them in this order. */
-  readonly methods: readonly Method[];
+  readonly methods: readonly AuthMethod[];
   readonly secrets?: CredentialFiles<readonly string[]>;
   readonly certificates?: Certificates;
 }
 
 export const NO_CREDENTIALS: PeerCredentials = { methods: ['none'] };
 
-export function peerMethods({ peerSecretFile, tlsCluster = false, peerAuth }: PeerAuthOptions): readonly Method[] {
-  const methods: Method[] = [];
+export function peerAuthMethods({
+  peerSecretFile,
+  tlsCluster = false,
+  peerAuth,
+}: PeerAuthOptions): readonly AuthMethod[] {
+  const methods: AuthMethod[] = [];
   if (tlsCluster) methods.push('tls');
   if (peerSecretFile !== undefined) methods.push('secret');
   if (methods.length === 0 || peerAuth === 'optional') methods.push('none');
@@ -33,13 +37,13 @@ export function peerMethods({ peerSecretFile, tlsCluster = false, peerAuth }: Pe
 }
 
 /** Loads the credentials for authenticating with peers. Throws a `CredentialError` if they are missing or invalid. */
-export function peerCredentials(options: PeerAuthOptions, certificates: Certificates | undefined): PeerCredentials {
+export function loadPeerCredentials(options: PeerAuthOptions, certificates: Certificates | undefined): PeerCredentials {
   const { peerSecretFile: path, tlsCluster = false } = options;
   if (tlsCluster && certificates === undefined) {
     throw new CredentialError('--tls-cluster needs --tls-cert-file, --tls-key-file and --tls-cluster-ca-cert-file');
   }
   return {
-    methods: peerMethods(options),
+    methods: peerAuthMethods(options),
     ...(path !== undefined && { secrets: loadSecrets(path) }),
     ...(tlsCluster && certificates && { certificates }),
   };
@@ -59,12 +63,12 @@ function loadSecrets(path: string): CredentialFiles<readonly string[]> {
 function secretsIn(path: string, text: string): readonly string[] {
   const lines = text.split('\n').map((line) => line.trim());
   const secrets = lines.filter((line) => line !== '' && !line.startsWith('#'));
-  const cure = 'generate one with openssl rand -hex 32';
+  const remedy = 'generate one with openssl rand -hex 32';
   const short = secrets.find((secret) => secret.length < MIN_SECRET_CHARS);
-  if (secrets.length === 0) throw new CredentialError(`${path} contains no secret: ${cure}`);
+  if (secrets.length === 0) throw new CredentialError(`${path} contains no secret: ${remedy}`);
   if (short !== undefined) {
     const where = `${path}, line ${lines.indexOf(short) + 1}`;
-    throw new CredentialError(`${where}: a secret must have at least ${MIN_SECRET_CHARS} characters; ${cure}`);
+    throw new CredentialError(`${where}: a secret must have at least ${MIN_SECRET_CHARS} characters; ${remedy}`);
   }
   if (secrets.length > MAX_SECRETS) {
     throw new CredentialError(

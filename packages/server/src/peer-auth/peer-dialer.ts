@@ -4,24 +4,24 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type Endpoint, endpointText } from '../net/endpoint.ts';
-import { lookupHost } from '../net/host-names.ts';
-import { codeOf } from '../process/error-code.ts';
+import { lookupHost } from '../net/host-resolver.ts';
+import { errorCodeOf } from '../process/error-code.ts';
 import { nodeNameOf } from '../tls/certificates.ts';
-import { tlsProblem } from '../tls/tls-problem.ts';
+import { describeTlsError } from '../tls/describe-tls-error.ts';
 import {
   ANY_NODE,
   DialerHandshake,
-  type Method,
+  type AuthMethod,
   NONCE_BYTES,
-  type Purpose,
-  type Refusal,
+  type ConnectionPurpose,
+  type RefusalReason,
   refusalText,
-  type Side,
+  type HandshakeCredentials,
 } from './handshake.ts';
 import type { PeerCredentials } from './peer-credentials.ts';
-import { ANSWER_BYTES, HANDSHAKE_LINE_BYTES, readLine } from './socket-lines.ts';
+import { MAX_REPLY_BYTES, MAX_HANDSHAKE_LINE_BYTES, readLine } from './socket-lines.ts';
 
-export interface PeerPlace extends Endpoint {
+export interface PeerEndpoint extends Endpoint {
   /** The expected node name. If omitted, any node is accepted. */
   readonly node?: string;
 }
@@ -30,7 +30,7 @@ export interface PeerPlace extends Endpoint {
  * Why an outgoing peer connection failed. `absent`: the TCP connection was refused. `cut`: the remote node closed the
  * connection without giving a reason, as older releases do.
  */
-export type DialFailure = 'absent' | 'unreachable' | 'cut' | 'bad-tls' | Refusal;
+export type DialFailure = 'absent' | 'unreachable' | 'cut' | 'bad-tls' | RefusalReason;
 
 export class DialError extends Error {
   override readonly name = 'DialError';
@@ -49,7 +49,13 @@ export interface DialedPeer {
 }
 
 /** Failures after which the next authentication method is tried. */
-const TRIES_NEXT: readonly DialFailure[] = ['cut', 'bad-tls', 'no-credentials', 'wrong-secret', 'wrong-certificate'];
+const TRY_NEXT_METHOD: readonly DialFailure[] = [
+  'cut',
+  'bad-tls',
+  'no-credentials',
+  'wrong-secret',
+  'wrong-certificate',
+];
 
 export class PeerDialer {
   readonly credentials: PeerCredentials;
@@ -64,7 +70,7 @@ export class PeerDialer {
    * Connects to a peer, trying each authentication method in turn. The host name is resolved on every call. If all
    * methods fail, rejects with the first `DialError` that states a reason.
    */
-  async open(place: PeerPlace, purpose: Purpose, signal: AbortSignal): Promise<DialedPeer> {
+  async open(place: PeerEndpoint, purpose: ConnectionPurpose, signal: AbortSignal): Promise<DialedPeer> {
     let first: DialError | undefined;
     for (const method of this.credentials.methods) {
       const socket = await connected(place, signal);
@@ -73,11 +79,11 @@ export class PeerDialer {
       try {
         return method === 'none' && purpose === 'frames'
           ? { socket }
-          : await this.#shake(socket, place, purpose, method);
+          : await this.#handshake(socket, place, purpose, method);
       } catch (error) {
         cut();
-        if (signal.aborted) throw silentError(place);
-        if (!(error instanceof DialError) || !TRIES_NEXT.includes(error.failure)) throw error;
+        if (signal.aborted) throw timeoutError(place);
+        if (!(error instanceof DialError) || !TRY_NEXT_METHOD.includes(error.failure)) throw error;
         if (first === undefined || first.failure === 'cut') first = error;
       } finally {
         signal.removeEventListener('abort', cut);
@@ -87,35 +93,43 @@ export class PeerDialer {
   }
 
   /** Sends a one-line request over a new connection, and returns the one-line reply. Rejects with a `DialError`. */
-  async ask(place: PeerPlace, question: string, signal: AbortSignal): Promise<{ node: string; answer: string }> {
+  async ask(place: PeerEndpoint, question: string, signal: AbortSignal): Promise<{ node: string; answer: string }> {
     const { socket, node = '' } = await this.open(place, 'question', signal);
     const cut = (): void => void socket.destroy();
     signal.addEventListener('abort', cut);
     socket.write(`${question}\n`);
-    const answer = await readLine(socket, ANSWER_BYTES);
+    const answer = await readLine(socket, MAX_REPLY_BYTES);
     signal.removeEventListener('abort', cut);
     cut();
-    if (answer === undefined) throw signal.aborted ? silentError(place) : cutError(place);
+    if (answer === undefined) throw signal.aborted ? timeoutError(place) : closedError(place);
     return { node, answer };
   }
 
-  async #shake(plain: Socket, place: PeerPlace, purpose: Purpose, method: Method): Promise<DialedPeer> {
-    const { socket, ...certified } = method === 'tls' ? await this.#secured(plain, place) : { socket: plain };
+  async #handshake(
+    plain: Socket,
+    place: PeerEndpoint,
+    purpose: ConnectionPurpose,
+    method: AuthMethod,
+  ): Promise<DialedPeer> {
+    const { socket, ...certified } = method === 'tls' ? await this.#startTls(plain, place) : { socket: plain };
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
     const opening = { purpose, method, from: this.#node, to: place.node ?? ANY_NODE, nonce };
     const handshake = new DialerHandshake(opening, { secrets: this.credentials.secrets?.value ?? [], ...certified });
     for (let next = handshake.firstLine; ; ) {
       socket.write(`${next}\n`);
-      const line = await readLine(socket, HANDSHAKE_LINE_BYTES);
-      if (line === undefined) throw cutError(place);
-      const { say = '', end } = handshake.heard(line);
+      const line = await readLine(socket, MAX_HANDSHAKE_LINE_BYTES);
+      if (line === undefined) throw closedError(place);
+      const { say = '', end } = handshake.receive(line);
       if (end !== undefined && 'peer' in end) return { socket, node: end.peer };
       if (end !== undefined) throw new DialError(end.refusal, `${endpointText(place)}: ${refusalText(end.refusal)}`);
       next = say;
     }
   }
 
-  #secured(plain: Socket, place: PeerPlace): Promise<{ readonly socket: Socket } & Pick<Side, 'certified'>> {
+  #startTls(
+    plain: Socket,
+    place: PeerEndpoint,
+  ): Promise<{ readonly socket: Socket } & Pick<HandshakeCredentials, 'certified'>> {
     const secureContext = this.credentials.certificates?.value.context;
     // Skip the TLS host name check. A peer certificate contains a node name instead of a host name, so that nodes can
     // change address. Torc's own authentication handshake checks the node name afterwards.
@@ -126,11 +140,13 @@ export class PeerDialer {
         resolve({ socket, certified: { node: certificate && nodeNameOf(certificate) } });
       });
       socket.on('error', (error: Error) => {
-        const isCut = ['ECONNRESET', 'EPIPE'].includes(codeOf(error));
-        reject(isCut ? cutError(place) : new DialError('bad-tls', `${endpointText(place)}: ${tlsProblem(error)}`));
+        const isCut = ['ECONNRESET', 'EPIPE'].includes(errorCodeOf(error));
+        reject(
+          isCut ? closedError(place) : new DialError('bad-tls', `${endpointText(place)}: ${describeTlsError(error)}`),
+        );
         socket.destroy();
       });
-      socket.once('close', () => reject(cutError(place)));
+      socket.once('close', () => reject(closedError(place)));
     });
   }
 }
@@ -149,24 +165,24 @@ async function connected(place: Endpoint, signal: AbortSignal): Promise<Socket> 
     return socket;
   } catch (error) {
     socket.destroy();
-    if (signal.aborted) throw silentError(place);
-    if (codeOf(error) === 'ECONNREFUSED')
+    if (signal.aborted) throw timeoutError(place);
+    if (errorCodeOf(error) === 'ECONNREFUSED')
       throw new DialError('absent', `nothing is listening on ${endpointText(place)}`);
-    const why = ['ENOTFOUND', 'EAI_AGAIN'].includes(codeOf(error))
+    const why = ['ENOTFOUND', 'EAI_AGAIN'].includes(errorCodeOf(error))
       ? 'the host name could not be resolved'
-      : codeOf(error);
+      : errorCodeOf(error);
     throw new DialError('unreachable', `${endpointText(place)} cannot be reached: ${why}`);
   }
 }
 
-function silentError(place: Endpoint): DialError {
+function timeoutError(place: Endpoint): DialError {
   return new DialError(
     'unreachable',
     `${endpointText(place)} did not answer in time: it may be stopped or unreachable`,
   );
 }
 
-function cutError(place: Endpoint): DialError {
+function closedError(place: Endpoint): DialError {
   const causes = 'either the node is still starting, this is not a peer port, or the credentials were not accepted';
   return new DialError('cut', `${endpointText(place)} closed the connection: ${causes}`);
 }

@@ -5,10 +5,10 @@
  */
 import type { Socket } from 'node:net';
 
-export const HANDSHAKE_LINE_BYTES = 512;
-export const QUESTION_BYTES: number = 2 * 1024;
+export const MAX_HANDSHAKE_LINE_BYTES = 512;
+export const MAX_REQUEST_BYTES: number = 2 * 1024;
 /** Maximum size of a reply line. It must fit the longest reply, which is a topology in base64. */
-export const ANSWER_BYTES: number = 12 * 1024 * 1024;
+export const MAX_REPLY_BYTES: number = 12 * 1024 * 1024;
 
 const LINE_FEED = 10;
 
@@ -36,9 +36,8 @@ export function readUntil(
 }
 
 /** Returns a line without its line feed, or `undefined` if the connection closed or sent too much. */
-export async function readLine(socket: Socket, mostBytes: number, head?: Buffer): Promise<string | undefined> {
-  const bytes = await readUntil(socket, (read) => read.length > mostBytes || read.includes(LINE_FEED), head);
-  if (bytes === undefined || bytes.length > mostBytes || bytes.indexOf(LINE_FEED) !== bytes.length - 1)
-    return undefined;
+export async function readLine(socket: Socket, maxBytes: number, head?: Buffer): Promise<string | undefined> {
+  const bytes = await readUntil(socket, (read) => read.length > maxBytes || read.includes(LINE_FEED), head);
+  if (bytes === undefined || bytes.length > maxBytes || bytes.indexOf(LINE_FEED) !== bytes.length - 1) return undefined;
   return bytes.toString('utf8', 0, bytes.length - 1);
 }

@@ -9,7 +9,7 @@
  */
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import type { AppendMode } from '@torc/base/ports/disk';
-import { codeOf } from '../process/error-code.ts';
+import { errorCodeOf } from '../process/error-code.ts';
 
 const BLOCK_BYTES = 4096;
 const WINDOW_BYTES = 1024 * 1024;
@@ -92,7 +92,7 @@ export class BlockAppender {
         return writeSync(this.#direct, this.#window, 0, length, position);
       } catch (error: unknown) {
         // EINVAL means that the file system needs a different alignment, and has written nothing.
-        if (codeOf(error) !== 'EINVAL') throw error;
+        if (errorCodeOf(error) !== 'EINVAL') throw error;
         this.#closeDirect();
       }
     }
@@ -116,7 +116,7 @@ function reopenDirect(descriptor: number): number | undefined {
   try {
     return openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_DIRECT);
   } catch (error: unknown) {
-    if (codeOf(error) === '') throw error;
+    if (errorCodeOf(error) === '') throw error;
     return undefined;
   }
 }

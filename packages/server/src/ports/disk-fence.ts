@@ -10,35 +10,35 @@ import { DiskError } from '@torc/base/errors';
 import { WrappedDisk } from '@torc/base/ports/wrapped-disk';
 
 export class FencedDisk extends WrappedDisk {
-  readonly #underWay = new Set<Promise<unknown>>();
-  #hasFallen = false;
+  readonly #pending = new Set<Promise<unknown>>();
+  #isFenced = false;
 
-  async fall(): Promise<void> {
-    this.#hasFallen = true;
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
+  async fence(): Promise<void> {
+    this.#isFenced = true;
+    while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
     for (const file of this.openFiles) file.close();
   }
 
   protected now<T>(path: string, call: () => T): T {
-    if (this.#hasFallen) throw new DiskError('io', path, 'the node was killed');
+    if (this.#isFenced) throw new DiskError('io', path, 'the node was killed');
     return call();
   }
 
   protected later<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#hasFallen) return new Promise(() => {});
+    if (this.#isFenced) return new Promise(() => {});
     const work = call();
     const ended: Promise<unknown> = work.then(
-      () => this.#underWay.delete(ended),
-      () => this.#underWay.delete(ended),
+      () => this.#pending.delete(ended),
+      () => this.#pending.delete(ended),
     );
-    this.#underWay.add(ended);
+    this.#pending.add(ended);
     return new Promise((resolve, reject) => {
       work.then(
         (value) => {
-          if (!this.#hasFallen) resolve(value);
+          if (!this.#isFenced) resolve(value);
         },
         (error: unknown) => {
-          if (!this.#hasFallen) reject(error);
+          if (!this.#isFenced) reject(error);
         },
       );
     });

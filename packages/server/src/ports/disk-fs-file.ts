@@ -21,7 +21,7 @@ import {
 import { InvariantError } from '@torc/base/assert';
 import { DiskError, type DiskErrorCode } from '@torc/base/errors';
 import type { AppendMode, DiskFile } from '@torc/base/ports/disk';
-import { keepSpareFiles } from '../process/spare-files.ts';
+import { refillSpareDescriptors } from '../process/spare-descriptors.ts';
 import { BlockAppender } from './block-appender.ts';
 
 const MAX_CALL_BYTES = 1 << 30;
@@ -30,28 +30,28 @@ export class FsFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
   readonly #onClose: () => void;
-  readonly #mayChange: () => void;
+  readonly #requireLock: () => void;
   #appender: BlockAppender | undefined;
-  #underWay = 0;
+  #pendingCalls = 0;
   #closed = false;
 
-  constructor(path: string, descriptor: number, onClose: () => void = () => {}, mayChange: () => void = () => {}) {
+  constructor(path: string, descriptor: number, onClose: () => void = () => {}, requireLock: () => void = () => {}) {
     this.path = path;
     this.#descriptor = descriptor;
     this.#onClose = onClose;
-    this.#mayChange = mayChange;
+    this.#requireLock = requireLock;
   }
 
   sizeBytes(): number {
     return this.#stat().size;
   }
 
-  nameCount(): number {
+  linkCount(): number {
     return this.#stat().nlink;
   }
 
   #stat(): Stats {
-    this.#needOpen();
+    this.#requireOpen();
     try {
       return fstatSync(this.#descriptor);
     } catch (error: unknown) {
@@ -60,7 +60,7 @@ export class FsFile implements DiskFile {
   }
 
   readNow(into: Uint8Array, start: number, length: number, position: number): number {
-    this.#needRange(into, start, length, position, 0);
+    this.#requireRange(into, start, length, position, 0);
     let done = 0;
     try {
       while (done < length) {
@@ -76,7 +76,7 @@ export class FsFile implements DiskFile {
   }
 
   readLater(into: Uint8Array, start: number, length: number, position: number): Promise<number> {
-    this.#needRange(into, start, length, position, 0);
+    this.#requireRange(into, start, length, position, 0);
     return this.#pooled((settle) => {
       let done = 0;
       const step = (): void => {
@@ -92,8 +92,8 @@ export class FsFile implements DiskFile {
   }
 
   writeNow(from: Uint8Array, start: number, length: number, position: number, append?: AppendMode): number {
-    this.#needRange(from, start, length, position, 1);
-    this.#mayChange();
+    this.#requireRange(from, start, length, position, 1);
+    this.#requireLock();
     let written: number;
     try {
       if (append !== undefined) {
@@ -111,9 +111,9 @@ export class FsFile implements DiskFile {
   }
 
   writeLater(from: Uint8Array, start: number, length: number, position: number): Promise<number> {
-    this.#needRange(from, start, length, position, 1);
+    this.#requireRange(from, start, length, position, 1);
     return this.#pooled((settle) => {
-      const refused = this.#refusal();
+      const refused = this.#lockError();
       if (refused !== null) return settle(refused, 0);
       this.#appender?.invalidate();
       write(this.#descriptor, from, start, Math.min(length, MAX_CALL_BYTES), position, (error, written) => {
@@ -123,27 +123,27 @@ export class FsFile implements DiskFile {
   }
 
   syncNow(): void {
-    this.#needOpen();
+    this.#requireOpen();
     try {
       fdatasyncSync(this.#descriptor);
     } catch (error: unknown) {
       throw asDiskError(error, this.path);
     }
-    this.#mayChange();
+    this.#requireLock();
   }
 
   syncLater(): Promise<void> {
-    this.#needOpen();
+    this.#requireOpen();
     return this.#pooled((settle) => {
-      fdatasync(this.#descriptor, (error) => settle(error ?? this.#refusal(), undefined));
+      fdatasync(this.#descriptor, (error) => settle(error ?? this.#lockError(), undefined));
     });
   }
 
   truncate(sizeBytes: number): void {
-    this.#needOpen();
+    this.#requireOpen();
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
       throw new InvariantError(`cannot truncate to ${sizeBytes} bytes`);
-    this.#mayChange();
+    this.#requireLock();
     try {
       this.#appender?.invalidate();
       ftruncateSync(this.#descriptor, sizeBytes);
@@ -156,21 +156,21 @@ export class FsFile implements DiskFile {
     if (this.#closed) return;
     this.#closed = true;
     this.#onClose();
-    if (this.#underWay === 0) this.#letGo();
+    if (this.#pendingCalls === 0) this.#closeDescriptor();
   }
 
-  #letGo(): void {
+  #closeDescriptor(): void {
     this.#appender?.close();
     closeSync(this.#descriptor);
-    keepSpareFiles();
+    refillSpareDescriptors();
   }
 
   #pooled<T>(start: (settle: (error: Error | null, value: T) => void) => void): Promise<T> {
-    this.#underWay++;
+    this.#pendingCalls++;
     return new Promise((resolve, reject) => {
       start((error, value) => {
-        this.#underWay--;
-        if (this.#closed && this.#underWay === 0) this.#letGo();
+        this.#pendingCalls--;
+        if (this.#closed && this.#pendingCalls === 0) this.#closeDescriptor();
         if (error === null) resolve(value);
         else reject(asDiskError(error, this.path));
       });
@@ -181,22 +181,22 @@ export class FsFile implements DiskFile {
    * Checks that this process still holds the data directory lock, and may therefore modify the file. Returns the error
    * instead of throwing it, for use in asynchronous calls.
    */
-  #refusal(): Error | null {
+  #lockError(): Error | null {
     try {
-      this.#mayChange();
+      this.#requireLock();
       return null;
     } catch (error: unknown) {
       return error as Error;
     }
   }
 
-  #needOpen(): void {
+  #requireOpen(): void {
     if (this.#closed) throw new InvariantError(`${this.path}: used after close`);
   }
 
-  #needRange(buffer: Uint8Array, start: number, length: number, position: number, least: number): void {
-    this.#needOpen();
-    const inside = start >= 0 && length >= least && start + length <= buffer.length;
+  #requireRange(buffer: Uint8Array, start: number, length: number, position: number, minLength: number): void {
+    this.#requireOpen();
+    const inside = start >= 0 && length >= minLength && start + length <= buffer.length;
     if (inside && Number.isSafeInteger(position) && position >= 0) return;
     throw new InvariantError(
       `${this.path}: invalid range: ${length} bytes at offset ${start} of a ${buffer.length}-byte buffer, at file position ${position}`,

@@ -31,10 +31,10 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
-import { copyAccess, PRIVATE_MODE } from '../process/file-access.ts';
+import { copyOwnerAndMode, PRIVATE_MODE } from '../process/file-access.ts';
 import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
-import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
-import { syncDirectory, syncDirectoryOnPool } from '../process/sync-directory.ts';
+import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
+import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
 
 const MODE = 0o644;
 const CREATE = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
@@ -49,32 +49,32 @@ const STAT_TIMEOUT_MS = 2000;
 export class FsDisk implements Disk {
   readonly #root: string;
   readonly #open: Set<FsFile> = new Set();
-  readonly #mayChange: () => void;
+  readonly #requireLock: () => void;
   readonly #freeSpace: FreeSpace;
 
   /**
-   * Creates the root directory durably if it is missing. `mayChange` is called before every change and after every
+   * Creates the root directory durably if it is missing. `requireLock` is called before every change and after every
    * sync. It throws a `DiskError` if this process has lost the directory lock.
    */
-  constructor(root: string, mayChange: () => void = () => {}) {
+  constructor(root: string, requireLock: () => void = () => {}) {
     this.#root = resolve(root);
-    this.#mayChange = mayChange;
+    this.#requireLock = requireLock;
     this.#freeSpace = new FreeSpace(this.#root);
-    makeDurably(this.#root);
-    keepSpareFiles();
+    makeDirectoryDurably(this.#root);
+    refillSpareDescriptors();
   }
 
   open(path: string): DiskFile {
-    return this.#file(path, (absolute) => openUntimed(absolute, constants.O_RDWR));
+    return this.#file(path, (absolute) => openWithoutAtime(absolute, constants.O_RDWR));
   }
 
   create(path: string, { isSecret = false, replaces }: CreateOptions = {}): DiskFile {
-    this.#mayChange();
+    this.#requireLock();
     return this.#file(path, (absolute) => {
       const replaced =
         replaces === undefined ? undefined : statSync(this.#absolute(replaces), { throwIfNoEntry: false });
       if (replaced !== undefined) return createLike(absolute, replaced);
-      return openUntimed(absolute, CREATE, isSecret ? PRIVATE_MODE : MODE);
+      return openWithoutAtime(absolute, CREATE, isSecret ? PRIVATE_MODE : MODE);
     });
   }
 
@@ -98,14 +98,14 @@ export class FsDisk implements Disk {
   list(directory: string): string[] {
     const absolute = this.#absolute(directory);
     try {
-      return withSpareFiles(() => readdirSync(absolute)).sort();
+      return withSpareDescriptors(() => readdirSync(absolute)).sort();
     } catch (error: unknown) {
       throw asDiskError(error, directory);
     }
   }
 
   rename(from: string, to: string): void {
-    this.#mayChange();
+    this.#requireLock();
     const [absoluteFrom, absoluteTo] = [this.#absolute(from), this.#absolute(to)];
     try {
       renameSync(absoluteFrom, absoluteTo);
@@ -115,7 +115,7 @@ export class FsDisk implements Disk {
   }
 
   link(from: string, to: string): void {
-    this.#mayChange();
+    this.#requireLock();
     const [absoluteFrom, absoluteTo] = [this.#absolute(from), this.#absolute(to)];
     try {
       linkSync(absoluteFrom, absoluteTo);
@@ -129,7 +129,7 @@ export class FsDisk implements Disk {
   }
 
   remove(path: string): void {
-    this.#mayChange();
+    this.#requireLock();
     const absolute = this.#absolute(path);
     try {
       unlinkSync(absolute);
@@ -139,7 +139,7 @@ export class FsDisk implements Disk {
   }
 
   makeDirectory(path: string): void {
-    this.#mayChange();
+    this.#requireLock();
     const absolute = this.#absolute(path);
     try {
       mkdirSync(absolute, { recursive: true });
@@ -158,7 +158,7 @@ export class FsDisk implements Disk {
   }
 
   syncDirectoryLater(path: string): Promise<void> {
-    return syncDirectoryOnPool(this.#absolute(path)).catch((error: unknown) => {
+    return syncDirectoryAsync(this.#absolute(path)).catch((error: unknown) => {
       throw asDiskError(error, path);
     });
   }
@@ -166,8 +166,8 @@ export class FsDisk implements Disk {
   #file(path: string, open: (absolute: string) => number): DiskFile {
     const absolute = this.#absolute(path);
     try {
-      const descriptor = withSpareFiles(() => open(absolute));
-      const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#mayChange);
+      const descriptor = withSpareDescriptors(() => open(absolute));
+      const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#requireLock);
       this.#open.add(file);
       return file;
     } catch (error: unknown) {
@@ -185,11 +185,11 @@ export class FsDisk implements Disk {
 }
 
 /** Creates a directory and its parents, and syncs the new entries. */
-export function makeDurably(path: string): void {
+export function makeDirectoryDurably(path: string): void {
   const absolute = resolve(path);
   if (existsSync(absolute)) return;
   const parent = dirname(absolute);
-  makeDurably(parent);
+  makeDirectoryDurably(parent);
   try {
     makeOne(absolute);
     syncDirectory(parent);
@@ -214,9 +214,9 @@ function makeOne(absolute: string): void {
 
 /** Creates a file with the owner and mode of `replaced`. Until those are set, only its creator can access it. */
 function createLike(absolute: string, replaced: Stats): number {
-  const descriptor = openUntimed(absolute, CREATE, PRIVATE_MODE);
+  const descriptor = openWithoutAtime(absolute, CREATE, PRIVATE_MODE);
   try {
-    copyAccess(replaced, descriptor);
+    copyOwnerAndMode(replaced, descriptor);
     return descriptor;
   } catch (error: unknown) {
     closeSync(descriptor);
@@ -228,7 +228,7 @@ function createLike(absolute: string, replaced: Stats): number {
  * Opens a file with `O_NOATIME`. Updating the access time uses the file system journal, and a synchronous read was seen
  * to wait 120 ms for it behind another thread's sync. Only the file's owner may use the flag, so there is a fallback.
  */
-function openUntimed(absolute: string, flags: number, mode?: number): number {
+function openWithoutAtime(absolute: string, flags: number, mode?: number): number {
   const { O_NOATIME } = constants as { readonly O_NOATIME?: number };
   if (O_NOATIME === undefined) return openSync(absolute, flags, mode);
   try {

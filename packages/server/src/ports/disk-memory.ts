@@ -9,8 +9,8 @@
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { MemoryFile } from './disk-memory/memory-file.ts';
-import { Inode, Room } from './disk-memory/inode.ts';
-import { namesOf, parentOf } from '@torc/base/ports/disk-path';
+import { Inode, DiskCapacity } from './disk-memory/inode.ts';
+import { pathComponentsOf, parentOf } from '@torc/base/ports/disk-path';
 
 export interface MemoryDiskOptions {
   /** The total capacity, rounded down to whole pages. Writes beyond it fail with `full`. */
@@ -28,10 +28,10 @@ class Directory {
 
 export class MemoryDisk implements Disk {
   readonly #root = new Directory();
-  readonly #room: Room;
+  readonly #capacity: DiskCapacity;
 
   constructor({ capacityBytes }: MemoryDiskOptions = DEFAULT_MEMORY_DISK) {
-    this.#room = new Room(capacityBytes);
+    this.#capacity = new DiskCapacity(capacityBytes);
   }
 
   open(path: string): DiskFile {
@@ -42,16 +42,16 @@ export class MemoryDisk implements Disk {
   }
 
   create(path: string): DiskFile {
-    const { entries, name } = this.#place(path, path);
+    const { entries, name } = this.#parentAndName(path, path);
     if (entries.has(name)) throw new DiskError('exists', path, 'a file or directory with this name already exists');
-    const inode = new Inode(this.#room);
-    inode.named();
+    const inode = new Inode(this.#capacity);
+    inode.addLink();
     entries.set(name, inode);
     return new MemoryFile(path, inode);
   }
 
   freeBytes(): number {
-    return this.#room.freeBytes;
+    return this.#capacity.freeBytes;
   }
 
   list(directory: string): string[] {
@@ -59,42 +59,42 @@ export class MemoryDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    const source = this.#place(from, from);
+    const source = this.#parentAndName(from, from);
     const moved = source.entries.get(source.name);
-    const target = this.#place(to, to);
+    const target = this.#parentAndName(to, to);
     if (moved === undefined) throw missing(from);
     if (moved instanceof Directory) throw new DiskError('io', from, 'renaming a directory is not supported');
     const replaced = target.entries.get(target.name);
     if (replaced === moved) return;
     if (replaced instanceof Directory) throw new DiskError('io', to, 'this is a directory');
-    replaced?.unnamed();
+    replaced?.removeLink();
     source.entries.delete(source.name);
     target.entries.set(target.name, moved);
   }
 
   link(from: string, to: string): void {
-    namesOf(to);
+    pathComponentsOf(to);
     const linked = this.#find(from);
     if (linked === undefined) throw missing(from);
     if (linked instanceof Directory) throw new DiskError('io', from, 'cannot create a hard link to a directory');
-    const { entries, name } = this.#place(to, to);
+    const { entries, name } = this.#parentAndName(to, to);
     if (entries.has(name)) throw new DiskError('exists', to, 'a file or directory with this name already exists');
-    linked.named();
+    linked.addLink();
     entries.set(name, linked);
   }
 
   remove(path: string): void {
-    const { entries, name } = this.#place(path, path);
+    const { entries, name } = this.#parentAndName(path, path);
     const entry = entries.get(name);
     if (entry === undefined) throw missing(path);
     if (entry instanceof Directory) throw new DiskError('io', path, 'this is a directory');
-    entry.unnamed();
+    entry.removeLink();
     entries.delete(name);
   }
 
   makeDirectory(path: string): void {
     let at = this.#root;
-    for (const name of namesOf(path)) {
+    for (const name of pathComponentsOf(path)) {
       let next = at.entries.get(name);
       if (next instanceof Inode) throw new DiskError('exists', path, 'a file with this name already exists');
       if (next === undefined) {
@@ -110,7 +110,7 @@ export class MemoryDisk implements Disk {
   }
 
   syncDirectoryLater(path: string): Promise<void> {
-    namesOf(path);
+    pathComponentsOf(path);
     return new Promise((resolve, reject) => {
       setImmediate(() => {
         try {
@@ -125,7 +125,7 @@ export class MemoryDisk implements Disk {
 
   #find(path: string): Entry | undefined {
     let at: Entry | undefined = this.#root;
-    for (const name of namesOf(path)) {
+    for (const name of pathComponentsOf(path)) {
       if (!(at instanceof Directory)) return undefined;
       at = at.entries.get(name);
     }
@@ -140,8 +140,8 @@ export class MemoryDisk implements Disk {
   }
 
   /** Returns the entries of a path's parent directory, and the path's last component. */
-  #place(path: string, shownPath: string): { readonly entries: Map<string, Entry>; readonly name: string } {
-    const names = namesOf(path);
+  #parentAndName(path: string, shownPath: string): { readonly entries: Map<string, Entry>; readonly name: string } {
+    const names = pathComponentsOf(path);
     const name = names.at(-1);
     if (name === undefined) throw new DiskError('exists', shownPath, 'this is the root');
     const parent = this.#find(parentOf(path));

@@ -4,7 +4,7 @@
  * yields to the event loop.
  */
 import { ExecutorError } from '@torc/base/errors';
-import { describeFailure, rebuildFailure, type Executor, type Job } from '@torc/base/ports/executor';
+import { serializeJobFailure, deserializeJobFailure, type Executor, type Job } from '@torc/base/ports/executor';
 
 export class InlineExecutor implements Executor {
   readonly #jobs: Readonly<Record<string, Job>>;
@@ -47,6 +47,6 @@ async function runJob(
     // Copy the result, so that it shares no memory with the job.
     return (await job(input, shared)).slice();
   } catch (error) {
-    throw rebuildFailure(describeFailure(kind, error));
+    throw deserializeJobFailure(serializeJobFailure(kind, error));
   }
 }

@@ -6,7 +6,7 @@
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
-import { describeFailure, type Job } from '@torc/base/ports/executor';
+import { serializeJobFailure, type Job } from '@torc/base/ports/executor';
 import { lowerThreadPriority } from '../process/thread-priority.ts';
 import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
 
@@ -32,6 +32,6 @@ async function answer({ id, kind, input, shared }: JobRequest): Promise<JobReply
   try {
     return { id, output: new Uint8Array(await job(input, shared)) };
   } catch (error: unknown) {
-    return { id, failure: describeFailure(kind, error) };
+    return { id, failure: serializeJobFailure(kind, error) };
   }
 }

@@ -10,17 +10,18 @@
  * 5. Messages are copied, never transferred, because a transfer detaches the `ArrayBuffer`. After the first detach in a
  *    thread, V8 discards all compiled code that uses typed arrays, and adds a check to every later typed array access.
  *
- * Worker modules are located with `moduleBeside`, because the build changes file extensions but does not rewrite URLs.
+ * Worker modules are located with `siblingModuleUrl`, because the build changes file extensions but does not rewrite
+ * URLs.
  */
 import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { ExecutorError } from '@torc/base/errors';
-import { type Executor, rebuildFailure } from '@torc/base/ports/executor';
+import { type Executor, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
 
 /** The URL of a module in the same folder as the file URL `importer`, with the same extension (`.ts` or `.js`). */
-export function moduleBeside(importer: string, name: string): string {
+export function siblingModuleUrl(importer: string, name: string): string {
   return new URL(`./${name}.${importer.endsWith('.ts') ? 'ts' : 'js'}`, importer).href;
 }
 
@@ -28,7 +29,7 @@ export function moduleBeside(importer: string, name: string): string {
  * Returns the URL with which to start a worker on a module. A worker inherits the flag `--input-type` from a program
  * that was started with `--eval`, and then rejects a file as its entry point. It still accepts an import of that file.
  */
-export function workerEntry(module: string): URL {
+export function workerEntryUrl(module: string): URL {
   if (!process.execArgv.some((flag) => flag.startsWith('--input-type'))) return new URL(module);
   return new URL(`data:text/javascript,${encodeURIComponent(`import ${JSON.stringify(module)};`)}`);
 }
@@ -40,7 +41,7 @@ export function workerEntry(module: string): URL {
 const YOUNG_GENERATION_MIB = 6;
 
 export interface WorkerExecutorOptions {
-  /** A module, by package specifier or file URL (`moduleBeside`), that exports `createJobs(settings)`. */
+  /** A module, by package specifier or file URL (`siblingModuleUrl`), that exports `createJobs(settings)`. */
   readonly module: string;
   /** The argument for the module's `createJobs` function. It is copied to the worker by structured cloning. */
   readonly settings?: unknown;
@@ -116,7 +117,7 @@ class JobThread {
   #onIdle: (() => void) | undefined;
 
   constructor(settings: WorkerSettings) {
-    const entry = workerEntry(moduleBeside(import.meta.url, 'executor-worker-entry'));
+    const entry = workerEntryUrl(siblingModuleUrl(import.meta.url, 'executor-worker-entry'));
     this.#worker = new Worker(entry, {
       workerData: settings,
       resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
@@ -161,18 +162,18 @@ class JobThread {
     assert(waiting !== undefined, 'a worker answers each request once');
     this.#waiting.delete(reply.id);
     if ('output' in reply) waiting.resolve(reply.output);
-    else waiting.reject(rebuildFailure(reply.failure));
-    if (this.#waiting.size === 0) this.#rest();
+    else waiting.reject(deserializeJobFailure(reply.failure));
+    if (this.#waiting.size === 0) this.#becomeIdle();
   }
 
   #end(reason: string): void {
     this.ended = true;
     for (const waiting of this.#waiting.values()) waiting.reject(new ExecutorError(`the worker ended: ${reason}`));
     this.#waiting.clear();
-    this.#rest();
+    this.#becomeIdle();
   }
 
-  #rest(): void {
+  #becomeIdle(): void {
     this.#worker.unref();
     this.#onIdle?.();
   }

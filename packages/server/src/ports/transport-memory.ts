@@ -6,31 +6,31 @@ import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
 import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
 import type { ByteLink } from '../transport/link.ts';
-import { MemoryLink, type Deliveries, type Route } from '../transport/memory-link.ts';
+import { MemoryLink, type DeliveryScheduler, type Route } from '../transport/memory-link.ts';
 
-interface Taker {
+interface Acceptor {
   readonly clock: Clock;
   take(link: ByteLink): void;
 }
 
-export class MemoryNetwork implements Deliveries {
-  readonly #takers = new Map<string, Taker>();
+export class MemoryNetwork implements DeliveryScheduler {
+  readonly #acceptors = new Map<string, Acceptor>();
   readonly #links = new Set<MemoryLink>();
   #isHeld = false;
   /** Pairs of nodes that are partitioned from each other. */
-  readonly #cuts = new Set<string>();
+  readonly #partitions = new Set<string>();
   #held: { readonly route: Route; readonly what: () => void }[] = [];
 
   /** Creates the transport of one node. The address must not be in use. */
   open({ address, ...parts }: Omit<FrameTransportParts, 'network'>): FrameTransport {
-    assert(!this.#takers.has(address), `address ${address} is already in use`);
+    assert(!this.#acceptors.has(address), `address ${address} is already in use`);
     const { clock } = parts;
     return new FrameTransport({
       ...parts,
       address,
       network: {
-        take: (taker) => void this.#takers.set(address, { clock, take: taker }),
-        close: () => void this.#takers.delete(address),
+        listen: (taker) => void this.#acceptors.set(address, { clock, take: taker }),
+        close: () => void this.#acceptors.delete(address),
         dial: (other) => ({ link: this.#dial(clock, { from: address, to: other }), node: undefined }),
       },
     });
@@ -47,32 +47,32 @@ export class MemoryNetwork implements Deliveries {
   }
 
   /** Simulates a network partition between two nodes. Their traffic is held, without errors, until `heal` is called. */
-  cut(one: string, other: string): void {
-    this.#cuts.add(pairOf(one, other));
+  partition(one: string, other: string): void {
+    this.#partitions.add(pairOf(one, other));
   }
 
-  mend(one: string, other: string): void {
-    this.#cuts.delete(pairOf(one, other));
+  heal(one: string, other: string): void {
+    this.#partitions.delete(pairOf(one, other));
     this.#deliverHeld();
   }
 
   /** Simulates killing the node at this address: it sends nothing more, and its peers see their connections break. */
-  vanish(address: string): void {
-    this.#takers.delete(address);
+  killNode(address: string): void {
+    this.#acceptors.delete(address);
     this.#held = this.#held.filter(({ route }) => route.from !== address);
     for (const link of this.#links) {
-      if (link.route.from === address) link.perish();
-      else if (link.route.to === address) link.breakOff();
+      if (link.route.from === address) link.kill();
+      else if (link.route.to === address) link.breakConnection();
     }
   }
 
   isGone(address: string): boolean {
-    return !this.#takers.has(address);
+    return !this.#acceptors.has(address);
   }
 
   /** Breaks all connections. */
   reset(): void {
-    for (const link of this.#links) link.breakOff();
+    for (const link of this.#links) link.breakConnection();
   }
 
   /** Runs the delivery callback now, or later if the route is paused or partitioned. */
@@ -90,7 +90,7 @@ export class MemoryNetwork implements Deliveries {
   }
 
   #isHeldBack({ from, to }: Route): boolean {
-    return this.#isHeld || this.#cuts.has(pairOf(from, to));
+    return this.#isHeld || this.#partitions.has(pairOf(from, to));
   }
 
   #deliverHeld(): void {
@@ -99,9 +99,9 @@ export class MemoryNetwork implements Deliveries {
 
   #dial(clock: Clock, route: Route): MemoryLink {
     return new MemoryLink(this, clock, route, (near) => {
-      const taker = this.#takers.get(route.to);
+      const taker = this.#acceptors.get(route.to);
       if (taker === undefined) return undefined;
-      const far = MemoryLink.taken(this, taker.clock, near);
+      const far = MemoryLink.accepted(this, taker.clock, near);
       return { far, take: () => taker.take(far) };
     });
   }

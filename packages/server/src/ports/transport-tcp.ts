@@ -5,14 +5,14 @@
 import { createServer } from 'node:net';
 import { Listeners } from '../net/listen.ts';
 import { NO_CREDENTIALS } from '../peer-auth/peer-credentials.ts';
-import { DialError, type DialedPeer, PeerDialer, type PeerPlace } from '../peer-auth/peer-dialer.ts';
-import { type GateKeeper, PeerGate } from '../peer-auth/peer-gate.ts';
+import { DialError, type DialedPeer, PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
+import { type PeerAuthenticatorParts, PeerAuthenticator } from '../peer-auth/peer-authenticator.ts';
 import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
-import type { LinkEnd, LinkNetwork } from '../transport/link.ts';
+import type { LinkEndReason, LinkNetwork } from '../transport/link.ts';
 import { TcpLink } from '../transport/tcp-link.ts';
 
 /** Called for every dial, because addresses can change. Returns `undefined` for an unknown node. */
-export type AddressBook = (address: string) => PeerPlace | undefined;
+export type AddressBook = (address: string) => PeerEndpoint | undefined;
 
 /**
  * The port on which peers connect. It is bound before the transport exists, so that a port conflict aborts the start
@@ -21,22 +21,22 @@ export type AddressBook = (address: string) => PeerPlace | undefined;
 export class PeerPort {
   /** Resolves with the port once it is bound. Rejects with the system error. */
   readonly bound: Promise<number>;
-  readonly gate: PeerGate;
+  readonly authenticator: PeerAuthenticator;
   readonly #listeners: Listeners;
 
   /** Starts listening for peers. Port 0 picks a free port. */
   constructor(
     { host, port }: { readonly host: string | readonly string[]; readonly port: number },
-    keeper?: GateKeeper,
+    authentication?: PeerAuthenticatorParts,
   ) {
     const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: true };
-    this.gate = new PeerGate(keeper);
-    this.#listeners = new Listeners(() => createServer(options, (socket) => void this.gate.enter(socket)));
+    this.authenticator = new PeerAuthenticator(authentication);
+    this.#listeners = new Listeners(() => createServer(options, (socket) => void this.authenticator.enter(socket)));
     this.bound = this.#listeners.listen([host].flat(), port);
   }
 
   close(): void {
-    this.gate.close();
+    this.authenticator.close();
     void this.#listeners.close();
   }
 }
@@ -50,19 +50,23 @@ export interface TcpTransportParts extends Omit<FrameTransportParts, 'network'> 
    * Called when an outgoing connection fails authentication, whether this node rejected the peer or the peer rejected
    * this node.
    */
-  readonly unproved?: (peer: string, why: string) => void;
+  readonly onAuthFailure?: (peer: string, why: string) => void;
 }
 
-export function tcpTransport({ port, book, dialer, unproved, ...parts }: TcpTransportParts): FrameTransport {
+export function tcpTransport({ port, book, dialer, onAuthFailure, ...parts }: TcpTransportParts): FrameTransport {
   const { clock, address: own } = parts;
   const dials = dialer ?? new PeerDialer(own, NO_CREDENTIALS);
-  const open = async (address: string, place: PeerPlace, signal: AbortSignal): Promise<DialedPeer | LinkEnd> => {
+  const open = async (
+    address: string,
+    place: PeerEndpoint,
+    signal: AbortSignal,
+  ): Promise<DialedPeer | LinkEndReason> => {
     try {
       return await dials.open(place, 'frames', signal);
     } catch (error) {
       if (!(error instanceof DialError)) throw error;
       if (error.failure === 'unreachable') return 'unreachable';
-      if (error.failure !== 'absent' && error.failure !== 'cut') unproved?.(address, error.message);
+      if (error.failure !== 'absent' && error.failure !== 'cut') onAuthFailure?.(address, error.message);
       return 'refused';
     }
   };
@@ -71,7 +75,7 @@ export function tcpTransport({ port, book, dialer, unproved, ...parts }: TcpTran
       const place = book(address);
       return place && { link: TcpLink.dialed(clock, (signal) => open(address, place, signal)), node: place.node };
     },
-    take: (taker) => (port.gate.taker = (peer) => taker(TcpLink.taken(clock, peer))),
+    listen: (taker) => (port.authenticator.onPeer = (peer) => taker(TcpLink.accepted(clock, peer))),
     close: () => port.close(),
   };
   return new FrameTransport({ ...parts, network });

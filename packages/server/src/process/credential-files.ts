@@ -3,11 +3,11 @@
  * content instead of timestamps or inodes, because Kubernetes and renewal tools replace such files through links.
  */
 import { readFileSync, statSync } from 'node:fs';
-import { decodedText } from './decoded-text.ts';
-import { codeOf } from './error-code.ts';
+import { decodeTextFile } from './decode-text-file.ts';
+import { errorCodeOf } from './error-code.ts';
 
 /** Interval between checks for changed files. Published in `docs/reference/limits.md`. */
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 const MAX_BYTES = 1024 * 1024;
 
 /** An unusable file. The message names the file and a fix, and never includes its content. */
@@ -40,7 +40,7 @@ export class CredentialFiles<T> {
   constructor(paths: readonly string[], parse: Parse<T>) {
     this.#paths = paths;
     this.#parse = parse;
-    this.#texts = paths.map(credentialText);
+    this.#texts = paths.map(readCredentialFile);
     this.#value = parse(this.#texts, undefined);
   }
 
@@ -49,16 +49,16 @@ export class CredentialFiles<T> {
   }
 
   watch(listener: ReloadListener): void {
-    this.#timer = setInterval(() => this.look(listener), LOOK_MS).unref();
+    this.#timer = setInterval(() => this.poll(listener), POLL_MS).unref();
   }
 
   /**
    * Reloads the files if they have changed. A problem is reported once, and only after two consecutive checks have
    * found it. A single check could happen just after a certificate was replaced but before its key was.
    */
-  look(listener: ReloadListener): void {
+  poll(listener: ReloadListener): void {
     try {
-      const texts = this.#paths.map(credentialText);
+      const texts = this.#paths.map(readCredentialFile);
       if (texts.some((text, at) => text !== this.#texts[at])) {
         this.#value = this.#parse(texts, this.#value);
         this.#texts = texts;
@@ -80,15 +80,15 @@ export class CredentialFiles<T> {
 }
 
 /** Reads a certificate, key or secret file as text. Throws a `CredentialError` if the file is unusable. */
-export function credentialText(path: string): string {
+export function readCredentialFile(path: string): string {
   try {
     const stat = statSync(path);
-    if (stat.isFile() && stat.size <= MAX_BYTES) return decodedText(readFileSync(path));
+    if (stat.isFile() && stat.size <= MAX_BYTES) return decodeTextFile(readFileSync(path));
   } catch (error) {
-    const code = codeOf(error);
+    const code = errorCodeOf(error);
     if (code === 'ENOENT') throw new CredentialError(`${path}: there is no such file`);
-    const cure = code === 'EACCES' ? ': make it readable by the user that runs torc' : '';
-    throw new CredentialError(`${path} cannot be read (${code})${cure}`);
+    const remedy = code === 'EACCES' ? ': make it readable by the user that runs torc' : '';
+    throw new CredentialError(`${path} cannot be read (${code})${remedy}`);
   }
   throw new CredentialError(`${path} is not a file, or is larger than 1 MiB`);
 }

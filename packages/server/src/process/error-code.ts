@@ -1,14 +1,14 @@
 /** The code of a system error, such as `ENOENT`, or an empty string for any other error. */
-export function codeOf(error: unknown): string {
+export function errorCodeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : '';
 }
 
 /** Returns the result of `call`, or `fallback` if it throws a system error. */
-export function orElse<T>(fallback: T, call: () => T): T {
+export function fallbackOnSystemError<T>(fallback: T, call: () => T): T {
   try {
     return call();
   } catch (error: unknown) {
-    if (codeOf(error) === '') throw error;
+    if (errorCodeOf(error) === '') throw error;
     return fallback;
   }
 }

@@ -1,6 +1,6 @@
 /** Sets the mode and owner of files that hold secrets or replace other files. */
 import { chmodSync, fchmodSync, fchownSync, fstatSync, type Stats, statSync } from 'node:fs';
-import { codeOf } from './error-code.ts';
+import { errorCodeOf } from './error-code.ts';
 
 /** Read and write access for the owner only. */
 export const PRIVATE_MODE = 0o600;
@@ -17,14 +17,14 @@ const NOT_ALLOWED: readonly string[] = ['EPERM', 'EACCES', 'EINVAL', 'ENOTSUP', 
  * Gives a new file the owner, group and mode of the file that it will replace, as far as permitted. If the group cannot
  * be kept, the group permissions are dropped.
  */
-export function copyAccess({ mode, uid, gid }: Stats, descriptor: number): void {
+export function copyOwnerAndMode({ mode, uid, gid }: Stats, descriptor: number): void {
   if (!isAllowed(() => fchownSync(descriptor, uid, gid))) isAllowed(() => fchownSync(descriptor, UNCHANGED, gid));
   const kept = fstatSync(descriptor).gid === gid ? PERMISSIONS : PERMISSIONS & ~GROUP;
   isAllowed(() => fchmodSync(descriptor, mode & kept));
 }
 
 /** Restricts a file to its owner if its mode grants any permission to "others". A missing file is not an error. */
-export function closeToOthers(path: string): void {
+export function restrictToOwner(path: string): void {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
   if ((mode & OTHERS) !== 0) isAllowed(() => chmodSync(path, PRIVATE_MODE));
 }
@@ -34,7 +34,7 @@ function isAllowed(change: () => void): boolean {
     change();
     return true;
   } catch (error) {
-    if (!NOT_ALLOWED.includes(codeOf(error))) throw error;
+    if (!NOT_ALLOWED.includes(errorCodeOf(error))) throw error;
     return false;
   }
 }

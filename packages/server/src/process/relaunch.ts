@@ -14,11 +14,11 @@
  */
 import process from 'node:process';
 
-export const COLLECTOR_FLAGS: readonly string[] = ['--max-semi-space-size=1'];
+export const GC_FLAGS: readonly string[] = ['--max-semi-space-size=1'];
 
 type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
 
-export interface Launch {
+export interface LaunchInfo {
   /**
    * The flags that Node.js was started with. The process is not re-executed if they already set V8's semi-space size.
    * It is also not re-executed if they enable a profiler, because the profiler's signal would kill the restarted
@@ -30,13 +30,13 @@ export interface Launch {
   readonly hasChannel: boolean;
 }
 
-export function wantsRelaunch({ flags, words, hasChannel }: Launch): boolean {
+export function shouldRelaunch({ flags, words, hasChannel }: LaunchInfo): boolean {
   const namesDescriptor = words.some((word) => /\/(dev|proc\/self)\/fd\//.test(word ?? ''));
   return !hasChannel && !namesDescriptor && !flags.some((flag) => /semi.space|--(cpu.)?prof|--inspect/.test(flag));
 }
 
 /**
- * Re-executes Node.js with `COLLECTOR_FLAGS` if possible, in which case this function does not return. Call it before
+ * Re-executes Node.js with `GC_FLAGS` if possible, in which case this function does not return. Call it before
  * opening or writing any file.
  */
 export function relaunch(): void {
@@ -48,5 +48,5 @@ export function relaunch(): void {
     words: [...argv, ...Object.values(env)],
     hasChannel: process.send !== undefined,
   };
-  if (wantsRelaunch(launch)) execve(execPath, [execPath, ...COLLECTOR_FLAGS, ...execArgv, ...argv.slice(1)], env);
+  if (shouldRelaunch(launch)) execve(execPath, [execPath, ...GC_FLAGS, ...execArgv, ...argv.slice(1)], env);
 }

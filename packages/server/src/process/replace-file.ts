@@ -3,8 +3,8 @@ import { statSync } from 'node:fs';
 import { open, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pid } from 'node:process';
-import { copyAccess, PRIVATE_MODE } from './file-access.ts';
-import { syncDirectoryOnPool } from './sync-directory.ts';
+import { copyOwnerAndMode, PRIVATE_MODE } from './file-access.ts';
+import { syncDirectoryAsync } from './sync-directory.ts';
 
 /**
  * Resolves when the content is durable. Follows a symbolic link. An existing file keeps its mode and owner; a new one
@@ -17,7 +17,7 @@ export async function replaceFile(path: string, content: string | Uint8Array, ne
   await rm(temporary, { force: true });
   const file = await open(temporary, 'wx', replaced === undefined ? newMode : PRIVATE_MODE);
   try {
-    if (replaced !== undefined) copyAccess(replaced, file.fd);
+    if (replaced !== undefined) copyOwnerAndMode(replaced, file.fd);
     await file.writeFile(content);
     await file.sync();
     await rename(temporary, target);
@@ -25,5 +25,5 @@ export async function replaceFile(path: string, content: string | Uint8Array, ne
     await file.close();
     await rm(temporary, { force: true });
   }
-  await syncDirectoryOnPool(dirname(target));
+  await syncDirectoryAsync(dirname(target));
 }

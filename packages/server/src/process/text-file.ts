@@ -3,8 +3,8 @@
  * `--password-file /dev/stdin`.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { decodedText } from './decoded-text.ts';
-import { codeOf } from './error-code.ts';
+import { decodeTextFile } from './decode-text-file.ts';
+import { errorCodeOf } from './error-code.ts';
 
 /** Maximum size of a password file. Published in `docs/reference/limits.md`. */
 const MAX_PASSWORD_BYTES = 4096;
@@ -14,30 +14,30 @@ export class TextFileError extends Error {
   override readonly name = 'TextFileError';
 }
 
-/** Reads a file of at most `mostBytes`. Throws a `TextFileError` if the file is larger or cannot be read. */
-export function readTextFile(path: string, mostBytes: number): Buffer {
-  const bytes = Buffer.allocUnsafeSlow(mostBytes + 1);
+/** Reads a file of at most `maxBytes`. Throws a `TextFileError` if the file is larger or cannot be read. */
+export function readTextFile(path: string, maxBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafeSlow(maxBytes + 1);
   let length = 0;
   let file: number | undefined;
   try {
     file = openSync(path, 'r');
-    for (let read = 1; read > 0 && length <= mostBytes; length += read) {
+    for (let read = 1; read > 0 && length <= maxBytes; length += read) {
       read = readSync(file, bytes, length, bytes.length - length, null);
     }
   } catch (error) {
     throw new TextFileError(
-      `${path}: ${codeOf(error) === 'ENOENT' ? 'there is no such file' : (error as Error).message}`,
+      `${path}: ${errorCodeOf(error) === 'ENOENT' ? 'there is no such file' : (error as Error).message}`,
     );
   } finally {
     if (file !== undefined) closeSync(file);
   }
-  if (length > mostBytes) throw new TextFileError(`${path}: the file is larger than ${mostBytes} bytes`);
+  if (length > maxBytes) throw new TextFileError(`${path}: the file is larger than ${maxBytes} bytes`);
   return bytes.subarray(0, length);
 }
 
 /** Reads a password from a one-line file. Spaces are part of the password. Throws a `TextFileError`. */
 export function readPasswordFile(path: string): string {
-  const lines = decodedText(readTextFile(path, MAX_PASSWORD_BYTES))
+  const lines = decodeTextFile(readTextFile(path, MAX_PASSWORD_BYTES))
     .split('\n')
     .filter((line) => line.trim() !== '');
   const [password] = lines;

@@ -1,20 +1,20 @@
 /** Passes the commands of one connection to `execute`, immediately or after a wait, or routes them to other nodes. */
-import { type BlockingCommand, isBlocking, timeoutOf } from '@torc/commands/blocking/interest';
+import { type BlockingCommand, isBlocking, timeoutOf } from '@torc/commands/blocking-specs/wait-condition';
 import type { Call } from '@torc/commands/call';
-import type { Command, Prepared } from '@torc/commands/command';
+import type { Command, Preparation } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute } from '@torc/commands/execute';
 import { MUST_FORWARD } from '@torc/commands/restart';
 import { readLevelAt } from '@torc/commands/routing/levels';
-import { SharedArc } from '@torc/commands/routing/shared-arc';
-import type { LeaderApi } from '@torc/node/request';
+import { SharedHashRange } from '@torc/commands/routing/shared-hash-range';
+import type { RouterApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import type { AdminCall, ServerInfo } from '../admin/server-info.ts';
-import { keysAhead } from './connection/look-ahead.ts';
-import type { RingLine } from './ring/ring-line.ts';
+import { upcomingKeys } from './connection/pipeline-prefetch.ts';
+import type { RingPipeline } from './ring/ring-pipeline.ts';
 
 /**
  * Receives a call when a command has to wait, for example for a disk read, and another call when the command can be
@@ -39,21 +39,21 @@ export class Dispatcher {
    * The result of asynchronous work, such as a disk read, that the next command needed. The result is kept here until
    * the command is retried.
    */
-  prepared: Prepared | undefined;
+  prepared: Preparation | undefined;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
   readonly #call: AdminCall;
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
-  readonly #ring: RingLine;
+  readonly #ring: RingPipeline;
   readonly #listener: WaitListener;
-  #local: LeaderApi['local'] | undefined;
-  readonly #keysAhead = (): EngineKey[] => {
+  #local: RouterApi['local'] | undefined;
+  readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
-    return keysAhead(this.#decoder, this.#call.db);
+    return upcomingKeys(this.#decoder, this.#call.db);
   };
 
-  constructor(call: AdminCall, decoder: RespDecoder, ring: RingLine, listener: WaitListener) {
+  constructor(call: AdminCall, decoder: RespDecoder, ring: RingPipeline, listener: WaitListener) {
     this.#call = call;
     this.#server = call.server;
     this.#decoder = decoder;
@@ -88,9 +88,9 @@ export class Dispatcher {
     const call = this.#call;
     if (call.session.lastCommand !== command.name) call.session.lastCommand = command.name;
     if (isBlocking(command) && this.#blocks(command)) return false;
-    if (!(this.#local === undefined ? this.#runHere(command) : this.#route(command, this.#local))) return false;
+    if (!(this.#local === undefined ? this.#runLocally(command) : this.#route(command, this.#local))) return false;
     this.#server.stats.ran(command, call);
-    this.#show(command);
+    this.#feedMonitors(command);
     return true;
   }
 
@@ -98,45 +98,45 @@ export class Dispatcher {
   #blocks(command: BlockingCommand): boolean {
     const timeoutMs = timeoutOf(command, this.#call.args);
     if (timeoutMs === undefined) return false;
-    if (this.#ring.any && this.#ring.waitsBehind(command)) this.#decoder.rewind();
+    if (this.#ring.any && this.#ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!this.#isPaused(command)) {
-      this.#show(command);
+      this.#feedMonitors(command);
       this.#listener.blocks(command, timeoutMs);
     }
     return true;
   }
 
-  #route(command: Command, local: LeaderApi['local']): boolean {
+  #route(command: Command, local: RouterApi['local']): boolean {
     const ring = this.#ring;
     this.#call.node.announceBusy(sizeOf(this.#call, command));
-    if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
+    if (ring.any && ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!ring.followsPending && this.#beginsLocally(command, local)) {
       const { broker } = this.#call.node;
       broker.deferEvents();
-      const hasRun = this.#runHere(command);
+      const hasRun = this.#runLocally(command);
       this.#call.localScriptAt = undefined;
       const isAnswered = hasRun && endLocal(this.#call, local);
       broker.endDeferral(isAnswered);
       if (isAnswered) return true;
       if (hasRun) this.#forward(command);
       else local.cancel();
-    } else if (!ring.isRouted(command)) return this.#runHere(command);
+    } else if (!ring.isRouted(command)) return this.#runLocally(command);
     else if (!this.#isPaused(command)) this.#forward(command);
     return false;
   }
 
-  #beginsLocally(command: Command, local: LeaderApi['local']): boolean {
+  #beginsLocally(command: Command, local: RouterApi['local']): boolean {
     const call = this.#call;
     if (this.prepared === MUST_FORWARD) return false;
     if (command.script !== undefined) return beginLocalScript(call, command, local);
     return (command.isSimple || this.#ring.isSimple(command)) && beginLocal(call, command, local);
   }
 
-  #runHere(command: Command): boolean {
+  #runLocally(command: Command): boolean {
     const { prepared } = this;
     if (prepared !== undefined) this.#forgetWait();
     else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
-    const waiting = execute(this.#call, command, prepared, this.#keysAhead);
+    const waiting = execute(this.#call, command, prepared, this.#upcomingKeys);
     if (waiting === undefined) return true;
     this.#server.monitors.abandon(this.#call.session);
     if (command.begin !== undefined) this.begun = command;
@@ -154,15 +154,15 @@ export class Dispatcher {
     this.#server.monitors.abandon(this.#call.session);
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#waitFor(layoutPause, false);
-    this.#show(command);
-    this.#ring.ask(command);
+    this.#feedMonitors(command);
+    this.#ring.start(command);
   }
 
   /**
    * Shows the command to the clients in MONITOR mode. Called once per command: after it has run locally, or when it is
    * routed to other nodes.
    */
-  #show(command: Command): void {
+  #feedMonitors(command: Command): void {
     const { monitors } = this.#server;
     if (monitors.any) monitors.feed(this.#call, command);
   }
@@ -174,7 +174,7 @@ export class Dispatcher {
   }
 
   /** Rewinds the decoder to the start of the command, and waits for `work`. */
-  #waitFor(work: Promise<Prepared | undefined>, isUnderWay: boolean): void {
+  #waitFor(work: Promise<Preparation | undefined>, isUnderWay: boolean): void {
     this.#decoder.rewind();
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;
@@ -187,7 +187,7 @@ export class Dispatcher {
       this.prepared = prepared;
       this.#listener.waited(isUnderWay);
     });
-    void runAside(this.#server.clock, resumed);
+    void runInBackground(this.#server.clock, resumed);
   }
 }
 
@@ -201,26 +201,27 @@ function sizeOf({ args, session }: Call, { runsQueue }: Command): number {
  * On a ring member, tries to start a single-key command on this node, without forwarding it. If this returns true, call
  * `endLocal` or `local.cancel` next.
  */
-function beginLocal(call: Call, { keys, writes }: Command, local: LeaderApi['local']): boolean {
+function beginLocal(call: Call, { keys, writes }: Command, local: RouterApi['local']): boolean {
   const { args, db, keyspace, session } = call;
   const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
   if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevelAt(call, position))) return false;
-  const arc = writes ? call.ringHost?.leaders.arcAt(db, position) : undefined;
-  if (arc !== undefined) session.recentWrites.addLocal(arc);
+  const rangeId = writes ? call.ringHost?.leaders.rangeIdAt(db, position) : undefined;
+  if (rangeId !== undefined) session.recentWrites.addLocal(rangeId);
   return true;
 }
 
 /** Like `beginLocal`, for a script whose declared keys are in one slot, or in an unsharded database. */
-function beginLocalScript(call: Call, command: Command, local: LeaderApi['local']): boolean {
+function beginLocalScript(call: Call, command: Command, local: RouterApi['local']): boolean {
   const { db, ringHost, session } = call;
   if (ringHost === undefined || session.readLevel !== 'quorum' || session.writeLevel !== 'quorum') return false;
-  const place = new SharedArc(ringHost.leaders);
-  place.takeKeys(call, command);
-  const { arc, position, problem } = place;
-  if (arc === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum')) return false;
+  const place = new SharedHashRange(ringHost.leaders);
+  place.addKeys(call, command);
+  const { rangeId, position, problem } = place;
+  if (rangeId === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum'))
+    return false;
   call.localScriptAt = position;
   call.partition = ringHost.leaders.partitionAt(db, position) as number;
-  if (command.writes) session.recentWrites.addLocal(arc);
+  if (command.writes) session.recentWrites.addLocal(rangeId);
   return true;
 }
 
@@ -229,8 +230,8 @@ function beginLocalScript(call: Call, command: Command, local: LeaderApi['local'
  * of replicas, so that this node cannot answer it alone. In that case the command has changed nothing, and its reply is
  * discarded.
  */
-function endLocal(call: Call, local: LeaderApi['local']): boolean {
-  if (local.readsCopy) call.waitBatch = 0;
+function endLocal(call: Call, local: RouterApi['local']): boolean {
+  if (local.readsLocalReplica) call.waitBatch = 0;
   if (local.end(call.session.lastInputMs)) return true;
   call.reply.end = call.replyBegin;
   call.session.outbox.truncate(0);

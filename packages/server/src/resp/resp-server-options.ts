@@ -1,14 +1,14 @@
 /** The settings and dependencies of the RESP server. */
 import type { Libraries } from '@torc/commands/scripting/libraries';
 import type { ScriptWorkers } from '@torc/commands/scripting/lua/bridge';
-import type { Scripts } from '@torc/commands/scripting/scripts';
+import type { ScriptingState } from '@torc/commands/scripting/scripts';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientAccess } from '../admin/clients/client-access.ts';
-import type { ClientCut } from '../admin/clients/client-cut.ts';
+import type { ClientEviction } from '../admin/clients/client-eviction.ts';
 import type { RingHost } from '../admin/ring-host.ts';
-import type { SavePorts } from '../directory/saves.ts';
-import type { Advertised } from '../join/node-address.ts';
+import type { SavePorts } from '../directory/checkpoint-saver.ts';
+import type { AdvertisedAddress } from '../join/node-address.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
@@ -23,7 +23,7 @@ export interface ModeOptions {
 export interface RespServerOptions extends ClientPortOptions, ModeOptions {
   readonly maxConnections: number;
   /** The number of clients that the open file limit currently allows. */
-  readonly roomForClients?: () => number;
+  readonly clientLimit?: () => number;
   readonly limits: RespLimits;
   /** Commands that wait longer than this are rejected. Omitted or 0: no limit. */
   readonly latencyBudgetMs?: number | undefined;
@@ -39,21 +39,21 @@ export interface RespServerOptions extends ClientPortOptions, ModeOptions {
   /**
    * Whether the node still holds the lock on its data directory. Checked each time before buffered replies are sent.
    */
-  readonly mayAnswer?: () => boolean;
+  readonly mayReply?: () => boolean;
   /**
    * The storage engine's memory budget. The limits on connection buffers are computed as a fraction of this value, but
    * the buffers use memory in addition to the budget.
    */
   readonly memoryBytes: number;
   /** Called when a connection is closed because of its memory use. */
-  readonly cut?: (cut: ClientCut) => void;
-  readonly advertise?: Advertised | undefined;
+  readonly onEviction?: (onEviction: ClientEviction) => void;
+  readonly advertise?: AdvertisedAddress | undefined;
   /** The node's TLS certificates, used for clients, peers or both. */
   readonly certificates?: Certificates | undefined;
   /** If omitted, only the user `default` exists initially, and changes to users are not persisted. */
   readonly access?: ClientAccess;
   /** The scripts of an embedded node, which exist before its server does. */
-  readonly scripts?: Scripts;
+  readonly scripts?: ScriptingState;
   /** Runs long scripts. If omitted, they fail. */
   readonly scriptWorkers?: ScriptWorkers;
   /** If omitted, function libraries are not persisted. */

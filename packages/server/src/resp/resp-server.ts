@@ -8,43 +8,43 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '@torc/commands/command';
 import { ScanCursors } from '@torc/commands/keys/scan-cursors';
 import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
-import { Scripts } from '@torc/commands/scripting/scripts';
+import { ScriptingState } from '@torc/commands/scripting/scripts';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { Users } from '../acl/users.ts';
 import { ClientAccess } from '../admin/clients/client-access.ts';
-import type { ClientCut } from '../admin/clients/client-cut.ts';
+import type { ClientEviction } from '../admin/clients/client-eviction.ts';
 import { ClientPause } from '../admin/clients/client-pause.ts';
-import type { ClientFacts } from '../admin/clients/clients.ts';
+import type { ClientInfo } from '../admin/clients/client-info.ts';
 import { CommandStats } from '../admin/info/command-stats.ts';
 import { processInfo } from '../admin/info/process-info.ts';
 import { type MonitorOutput, Monitors } from '../admin/monitor/monitors.ts';
 import type { RingHost } from '../admin/ring-host.ts';
 import { MasterWatch } from '../admin/sentinel/master-watch.ts';
 import { CATALOG, COMMANDS } from '../admin/server-commands.ts';
-import { countsAtStart, type ServerInfo } from '../admin/server-info.ts';
-import { diskUse } from '../directory/disk-use.ts';
+import { initialCounters, type ServerInfo } from '../admin/server-info.ts';
+import { diskUsageBytes } from '../directory/disk-usage.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
-import { PageBuilds } from '../backup/page-builds.ts';
-import { Saves } from '../directory/saves.ts';
+import { PartialCollections } from '../backup/partial-collections.ts';
+import { CheckpointSaver } from '../directory/checkpoint-saver.ts';
 import { ClientPorts } from '../net/client-ports.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
-import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
+import { remoteAddressOf, localEndpointOf, localAddressOf } from '../net/socket-addresses.ts';
 import { DEFAULT_SENTINEL_NAME } from '../serve-defaults.ts';
 import { daysLeft } from '../tls/expiry.ts';
 import type { ClientProtocol } from './client-protocol.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHost } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
-import { endSlowly } from './connection/end-slowly.ts';
-import { type BufferHolder, HeldMemory } from './connection/held-memory.ts';
-import { LatencyBudget } from './connection/late-commands.ts';
-import { TurnQueue } from './connection/turn-queue.ts';
-import { Inboxes } from './pubsub/inboxes.ts';
+import { lingeringClose } from './connection/lingering-close.ts';
+import { type BufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
+import { LatencyBudget } from './connection/load-shedder.ts';
+import { ResumeQueue } from './connection/resume-queue.ts';
+import { SubscriberInboxes } from './pubsub/inboxes.ts';
 import type { ModeOptions, RespServerOptions } from './resp-server-options.ts';
-import { announceWhenDraining } from './ring/departure.ts';
+import { announceWhenDraining } from './ring/drain-redirector.ts';
 
 /** How long shutdown waits for commands in progress. */
 const IDLE_MS = 5000;
@@ -52,7 +52,7 @@ const IDLE_MS = 5000;
 /** How long shutdown waits for connections to close. */
 const CLOSE_MS = 2000;
 
-const MONITOR = COMMANDS.named('monitor') as Command;
+const MONITOR = COMMANDS.findByName('monitor') as Command;
 
 /** Interval between samples of the peak memory use. */
 const MEMORY_SAMPLE_MS = 1000;
@@ -61,16 +61,16 @@ const MEMORY_SAMPLE_MS = 1000;
  * A client that is rejected because of the connection limit is kept connected until it has been sent an error reply.
  * This is the maximum number of such extra sockets.
  */
-const MAX_TOLD = 16;
+const MAX_REFUSED_SOCKETS = 16;
 const TOO_MANY_CLIENTS = '-ERR max number of clients reached\r\n';
 
 /**
  * The next three constants limit the total buffer memory of all connections. The limit for input buffers is half of the
- * node's memory budget, clamped to the range from `MIN_UNFINISHED_BYTES` to `MAX_UNFINISHED_BYTES`.
+ * node's memory budget, clamped to the range from `MIN_INPUT_MEMORY_BYTES` to `MAX_INPUT_MEMORY_BYTES`.
  */
-const MIN_UNFINISHED_BYTES: number = 64 * 1024 * 1024;
-const MAX_UNFINISHED_BYTES: number = 256 * 1024 * 1024;
-const MAX_UNSENT_BYTES: number = 48 * 1024 * 1024;
+const MIN_INPUT_MEMORY_BYTES: number = 64 * 1024 * 1024;
+const MAX_INPUT_MEMORY_BYTES: number = 256 * 1024 * 1024;
+const MAX_OUTPUT_MEMORY_BYTES: number = 48 * 1024 * 1024;
 
 /** Maximum total size of the idle input buffers that are kept for reuse. */
 const IDLE_INPUT_BYTES: number = 4 * 1024 * 1024;
@@ -91,33 +91,35 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
-  readonly unfinished: HeldMemory<BufferHolder>;
-  readonly unsent: HeldMemory<BufferHolder> = new HeldMemory(MAX_UNSENT_BYTES, (one) => one.dropOutput());
-  readonly inboxes: Inboxes;
+  readonly inputMemory: BufferMemoryLimit<BufferOwner>;
+  readonly outputMemory: BufferMemoryLimit<BufferOwner> = new BufferMemoryLimit(MAX_OUTPUT_MEMORY_BYTES, (one) =>
+    one.dropOutput(),
+  );
+  readonly inboxes: SubscriberInboxes;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
   readonly #options: RespServerOptions;
   readonly ports: ClientPorts;
   readonly #connections = new Map<number, Connection>();
   readonly clock: Clock;
-  readonly mostWaitingBytes: number;
+  readonly maxWaitingBytes: number;
   readonly budget: LatencyBudget | undefined;
   readonly #waiting: Connection[] = [];
-  readonly #parked = new TurnQueue<Connection>();
+  readonly #parked = new ResumeQueue<Connection>();
   #resumeIsSet = false;
   readonly #resume = (): void => {
     this.#resumeIsSet = false;
-    const { turnWork } = this.node;
+    const { turnBudget } = this.node;
     // Send the ready replies first, so that they are not delayed by the commands of the resumed connections.
     this.#flushNow();
     const areAll = this.#parked.run(
       (connection) => connection.resume(),
-      () => !turnWork.isOver,
+      () => !turnBudget.isOver,
       () => this.#flushNow(),
     );
     // If the connections resumed above have used up this event-loop turn's work budget, start a new budget, so that
     // newly arrived commands can still run.
-    if (turnWork.isOver) turnWork.beginShare();
+    if (turnBudget.isOver) turnBudget.beginShare();
     if (!areAll) this.#resumeLater();
   };
   #dirty: Connection[] = [];
@@ -133,8 +135,8 @@ export class RespServer implements NodeListener, ConnectionHost {
   #underWay = 0;
   #whenIdle: (() => void)[] = [];
   /**
-   * The number of open client sockets. They are counted here because `readInPlace` replaces accepted sockets with new
-   * ones, which `net.Server` does not count.
+   * The number of open client sockets. They are counted here because `withSharedReadBuffer` replaces accepted sockets
+   * with new ones, which `net.Server` does not count.
    */
   #open = 0;
   /** Called when the last socket closes. */
@@ -147,14 +149,14 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.limits = options.limits;
     this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;
-    const half = Math.max(MIN_UNFINISHED_BYTES, options.memoryBytes / 2);
-    this.unfinished = new HeldMemory(Math.min(half, MAX_UNFINISHED_BYTES), (one) => one.dropInput());
-    this.inboxes = new Inboxes(clock, this.unfinished.mostBytes);
-    this.mostWaitingBytes = this.unfinished.mostBytes * WAITING_SHARE;
+    const half = Math.max(MIN_INPUT_MEMORY_BYTES, options.memoryBytes / 2);
+    this.inputMemory = new BufferMemoryLimit(Math.min(half, MAX_INPUT_MEMORY_BYTES), (one) => one.dropInput());
+    this.inboxes = new SubscriberInboxes(clock, this.inputMemory.maxBytes);
+    this.maxWaitingBytes = this.inputMemory.maxBytes * WAITING_SHARE;
     this.ports = new ClientPorts(clock, options, {
-      room: () => Math.min(options.maxConnections, this.#fileRoom()) - this.#connections.size,
+      freeSlots: () => Math.min(options.maxConnections, this.#descriptorLimit()) - this.#connections.size,
       take: (socket) => this.accept(this.#counted(socket)),
-      refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold ? TOO_MANY_CLIENTS : undefined),
+      refuse: (socket, canReply) => this.#refuse(this.#counted(socket), canReply ? TOO_MANY_CLIENTS : undefined),
     });
     this.info = this.#newInfo();
     this.info.access.clients = this.info;
@@ -173,13 +175,13 @@ export class RespServer implements NodeListener, ConnectionHost {
       ...observers(() => this.info),
       ...modesOf(options, () => this.info),
       scripts: options.scripts ?? scriptsOf(node, clock, options),
-      diskBytes: () => diskUse(options.directory),
+      diskBytes: () => diskUsageBytes(options.directory),
       startedWallMs: node.wallMs(),
       port: options.port,
       host: options.host,
       bind: options.bind ?? [options.host],
       advertised: options.advertise,
-      arrivalOf: (id) => arrivalOf(this.#connections.get(id)?.socket, this.info),
+      localEndpointOf: (id) => localEndpointOf(this.#connections.get(id)?.socket, this.info),
       tlsPort: undefined,
       certificateDays: () => options.certificates && daysLeft(options.certificates.value, Date.now()),
       waitingConnections: () => this.ports.waiting,
@@ -193,25 +195,25 @@ export class RespServer implements NodeListener, ConnectionHost {
       maxCommandBytes: options.limits.commandBytes,
       sync: options.sync,
       debugAllowed: options.debugAllowed,
-      access: options.access ?? openToAll(clock),
+      access: options.access ?? passwordlessAccess(clock),
       stats: new CommandStats(clock, () => node.wallMs()),
       pauses: new ClientPause(() => clock.monotonicMs()),
       encodingThresholds: new Map(),
       monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
       saves: savesOf(node, options),
-      backups: { snapshots: new OpenSnapshots(node, clock), builds: new PageBuilds(node, clock) },
+      backups: { snapshots: new OpenSnapshots(node, clock), builds: new PartialCollections(node, clock) },
       scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
       random: () => options.random(),
       shutdown: () => options.shutdown(),
       refusedBatches: 0,
       connections: () => this.#connections.size,
-      ...countsAtStart(),
-      unfinished: this.unfinished,
-      unsent: this.unsent,
+      ...initialCounters(),
+      inputMemory: this.inputMemory,
+      outputMemory: this.outputMemory,
       inboxes: this.inboxes,
       newSubscriber: (id) => this.#connections.get(id)?.newSubscriber(),
       traffic: { inputBytes: 0, outputBytes: 0 },
-      clients: () => [...this.#connections.values()].map((connection) => this.#factsOf(connection)),
+      clients: () => [...this.#connections.values()].map((connection) => this.#clientInfoOf(connection)),
       client: (id) => this.#client(id),
       kill: (id) => void this.#connections.get(id)?.socket.destroy(),
     };
@@ -254,7 +256,7 @@ export class RespServer implements NodeListener, ConnectionHost {
         if (this.#isFull()) this.#refuse(this.#counted(socket), protocol.refusal);
         else protocol.serve(this.#counted(socket), (link) => this.#connect(link));
       },
-      refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold ? protocol.refusal : undefined),
+      refuse: (socket, canReply) => this.#refuse(this.#counted(socket), canReply ? protocol.refusal : undefined),
     });
   }
 
@@ -274,7 +276,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     let kept = 0;
     for (const connection of this.#waiting) {
       connection.release(batch);
-      if (connection.holds) this.#waiting[kept++] = connection;
+      if (connection.hasUncommittedReplies) this.#waiting[kept++] = connection;
       else connection.waiting = false;
     }
     this.#waiting.length = kept;
@@ -312,7 +314,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.#resumeLater();
   }
 
-  waits(connection: Connection): void {
+  waitForCommit(connection: Connection): void {
     if (connection.waiting) return;
     connection.waiting = true;
     this.#waiting.push(connection);
@@ -331,19 +333,19 @@ export class RespServer implements NodeListener, ConnectionHost {
     if (this.#dirtyBytes >= FLUSH_BYTES) this.#flushNow();
   }
 
-  gone(connection: Connection): void {
+  onClosed(connection: Connection): void {
     this.#connections.delete(connection.session.id);
     this.#parked.delete(connection);
     this.info.monitors.remove(connection.session);
   }
 
-  onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void {
-    this.#options.cut?.({ client: addressOf(connection.socket), why, heldBytes });
+  onEvicted(connection: Connection, why: ClientEviction['why'], heldBytes: number): void {
+    this.#options.onEviction?.({ client: remoteAddressOf(connection.socket), why, heldBytes });
   }
 
   stalled(connection: Connection): void {
-    this.onCut(connection, 'sends-without-reading', connection.inputBytes + connection.unsentBytes);
-    this.unsent.cutOff += 1;
+    this.onEvicted(connection, 'sends-without-reading', connection.inputBytes + connection.unsentBytes);
+    this.outputMemory.evictions += 1;
     connection.socket.destroy();
   }
 
@@ -396,7 +398,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   #flushNow(): void {
-    if (this.#options.mayAnswer?.() === false) return;
+    if (this.#options.mayReply?.() === false) return;
     const dirty = this.#dirty;
     this.#dirty = this.#spare;
     this.#spare = dirty;
@@ -416,7 +418,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   #isFull(): boolean {
-    return this.#connections.size >= Math.min(this.#options.maxConnections, this.#fileRoom());
+    return this.#connections.size >= Math.min(this.#options.maxConnections, this.#descriptorLimit());
   }
 
   #connect(socket: ClientSocket): Connection {
@@ -430,15 +432,15 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.info.refusedConnections += 1;
     // Close the rejected socket without an error reply if it uses TLS, or if too many sockets are open. Sending the
     // reply keeps a file descriptor in use until the socket closes.
-    const isCrowded = this.#open + this.ports.waiting > this.#fileRoom() + MAX_TOLD;
+    const isCrowded = this.#open + this.ports.waiting > this.#descriptorLimit() + MAX_REFUSED_SOCKETS;
     if (reply === undefined || isCrowded) return void socket.destroy();
     socket.on('error', () => socket.destroy());
     socket.write(reply);
-    endSlowly(socket);
+    lingeringClose(socket);
   }
 
-  #fileRoom(): number {
-    return this.#options.roomForClients?.() ?? Number.POSITIVE_INFINITY;
+  #descriptorLimit(): number {
+    return this.#options.clientLimit?.() ?? Number.POSITIVE_INFINITY;
   }
 
   #counted(socket: Socket): Socket {
@@ -457,25 +459,25 @@ export class RespServer implements NodeListener, ConnectionHost {
         backlogBytes: connection.replyBytes + connection.unsentBytes,
         push: (bytes) => connection.push(bytes),
         disconnect: (heldBytes) => {
-          if (heldBytes !== undefined) this.onCut(connection, 'not-reading', heldBytes);
+          if (heldBytes !== undefined) this.onEvicted(connection, 'not-reading', heldBytes);
           connection.socket.destroy();
         },
       }
     );
   }
 
-  #client(id: number): ClientFacts | undefined {
+  #client(id: number): ClientInfo | undefined {
     const connection = this.#connections.get(id);
-    return connection && this.#factsOf(connection);
+    return connection && this.#clientInfoOf(connection);
   }
 
-  #factsOf(connection: Connection): ClientFacts {
+  #clientInfoOf(connection: Connection): ClientInfo {
     const { socket, session } = connection;
     const nowMs = this.clock.monotonicMs();
     return {
       session,
       isMonitor: this.info.monitors.has(session),
-      address: addressOf(socket),
+      address: remoteAddressOf(socket),
       localAddress: localAddressOf(socket),
       ageSeconds: Math.floor((nowMs - session.openedMs) / 1000),
       idleSeconds: Math.floor((nowMs - session.lastInputMs) / 1000),
@@ -505,13 +507,13 @@ function modesOf(
   return { clusterEnabled, sentinelName, masterWatch: new MasterWatch(info) };
 }
 
-function scriptsOf({ holds }: TorcNode, clock: Clock, { libraries, scriptWorkers }: RespServerOptions): Scripts {
-  return new Scripts({ clock, holds, libraries, catalog: () => CATALOG, workers: scriptWorkers });
+function scriptsOf({ holds }: TorcNode, clock: Clock, { libraries, scriptWorkers }: RespServerOptions): ScriptingState {
+  return new ScriptingState({ clock, holds, libraries, catalog: () => CATALOG, workers: scriptWorkers });
 }
 
-function savesOf(node: TorcNode, { saves }: RespServerOptions): Saves {
+function savesOf(node: TorcNode, { saves }: RespServerOptions): CheckpointSaver {
   const writes = (): number => node.engine.publishedRecords;
-  return new Saves({
+  return new CheckpointSaver({
     ...saves,
     checkpoint: node.engine.checkpoint.bind(node.engine),
     wallMs: () => node.wallMs(),
@@ -519,6 +521,6 @@ function savesOf(node: TorcNode, { saves }: RespServerOptions): Saves {
   });
 }
 
-function openToAll(clock: Clock): ClientAccess {
+function passwordlessAccess(clock: Clock): ClientAccess {
   return new ClientAccess(new Users({ catalog: CATALOG, wallMs: () => clock.wallMs() }), clock);
 }

@@ -4,7 +4,7 @@ import { assert } from '@torc/base/assert';
 import type { Invocation, ScriptHost } from '@torc/commands/scripting/lua/bridge';
 import { Interpreter } from '@torc/commands/scripting/lua/interpreter';
 import { lowerThreadPriority } from '../process/thread-priority.ts';
-import { heapGauge } from './heap-gauge.ts';
+import { createHeapGauge } from './heap-gauge.ts';
 import type { ThreadSettings } from './script-threads.ts';
 
 lowerThreadPriority();
@@ -12,7 +12,7 @@ lowerThreadPriority();
 const port = parentPort;
 assert(port !== null, 'this module runs in a worker');
 const { maxDepth, replies, signal } = workerData as ThreadSettings;
-const interpreter = new Interpreter({ maxDepth, measureHeap: heapGauge(), readClockMs: () => performance.now() });
+const interpreter = new Interpreter({ maxDepth, measureHeap: createHeapGauge(), readClockMs: () => performance.now() });
 
 const host: ScriptHost = {
   serve(request): Uint8Array {

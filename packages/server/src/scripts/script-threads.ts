@@ -9,11 +9,11 @@ import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type {
   CommandRequest,
   Invocation,
-  ScriptEnd,
+  ScriptOutcome,
   ScriptWorkers,
   WorkerRun,
 } from '@torc/commands/scripting/lua/bridge';
-import { moduleBeside, workerEntry } from '../ports/executor-worker.ts';
+import { siblingModuleUrl, workerEntryUrl } from '../ports/executor-worker.ts';
 
 const IDLE_MS = 30_000;
 
@@ -32,7 +32,7 @@ export interface ThreadSettings {
   readonly signal: Int32Array;
 }
 
-type Step = CommandRequest | ScriptEnd;
+type Step = CommandRequest | ScriptOutcome;
 
 export class ScriptThreads implements ScriptWorkers {
   #idle: { readonly thread: Thread; readonly timer: NodeJS.Timeout } | undefined;
@@ -78,13 +78,13 @@ class Thread {
   readonly #replies: MessagePort;
   readonly #signal = new Int32Array(new SharedArrayBuffer(4));
   #onStep: (step: Step | undefined) => void = () => {};
-  #failure: ScriptEnd | undefined;
+  #failure: ScriptOutcome | undefined;
 
   constructor() {
     const { port1, port2 } = new MessageChannel();
     const workerData: ThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, signal: this.#signal };
     this.#replies = port1;
-    this.#worker = new Worker(workerEntry(moduleBeside(import.meta.url, 'script-thread-entry')), {
+    this.#worker = new Worker(workerEntryUrl(siblingModuleUrl(import.meta.url, 'script-thread-entry')), {
       workerData,
       transferList: [port2],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },

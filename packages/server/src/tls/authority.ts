@@ -26,14 +26,14 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 /** Certificates are backdated by this much, for hosts whose clocks are behind. */
 const BACKDATED_MS = 3_600_000;
 
-export async function makeAuthority(endsMs: number): Promise<KeyPair> {
+export async function createAuthority(endsMs: number): Promise<KeyPair> {
   const keys = await newKeys();
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     // Give each CA a unique name, because the certificates of the old and the new CA are kept in the same file while
     // the CA is being rotated.
     name: [{ CN: [`Torc authority ${randomBytes(4).toString('hex')}`] }],
     keys,
-    ...lifeOf(endsMs),
+    ...validityOf(endsMs),
     signingAlgorithm: ALGORITHM,
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
@@ -45,7 +45,10 @@ export async function makeAuthority(endsMs: number): Promise<KeyPair> {
 }
 
 /** Creates a key pair and a certificate signed by the CA `authority`. The CA's key must use the curve P-256. */
-export async function issue(authority: KeyPair, { role, name, hosts, endsMs }: CertificateRequest): Promise<KeyPair> {
+export async function issueCertificate(
+  authority: KeyPair,
+  { role, name, hosts, endsMs }: CertificateRequest,
+): Promise<KeyPair> {
   const issuer = new x509.X509Certificate(authority.cert);
   const issuerKey = x509.PemConverter.decodeFirst(authority.key);
   const keys = await newKeys();
@@ -57,7 +60,7 @@ export async function issue(authority: KeyPair, { role, name, hosts, endsMs }: C
     issuer: issuer.subjectName,
     publicKey: keys.publicKey,
     signingKey: await webcrypto.subtle.importKey('pkcs8', issuerKey, ALGORITHM, false, ['sign']),
-    ...lifeOf(endsMs),
+    ...validityOf(endsMs),
     signingAlgorithm: ALGORITHM,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
@@ -75,7 +78,11 @@ function newKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
 }
 
-function lifeOf(endsMs: number): { readonly serialNumber: string; readonly notBefore: Date; readonly notAfter: Date } {
+function validityOf(endsMs: number): {
+  readonly serialNumber: string;
+  readonly notBefore: Date;
+  readonly notAfter: Date;
+} {
   return {
     // The fixed first byte (0x40) keeps the serial number positive and of constant length.
     serialNumber: `40${randomBytes(15).toString('hex')}`,

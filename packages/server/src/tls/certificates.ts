@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
-import { type CertificateSet, lockoutBy, SERVER_AUTH } from './lockout.ts';
+import { type CertificateSet, reloadLockoutProblem, SERVER_AUTH_OID } from './lockout.ts';
 
 export interface CertificatePaths {
   readonly certFile: string;
@@ -14,7 +14,7 @@ export interface CertificatePaths {
 }
 
 /** The kind of remote party. Each kind has its own trusted CAs. */
-export type Audience = 'clients' | 'peers';
+export type RemoteKind = 'clients' | 'peers';
 
 interface Pem {
   readonly cert: string;
@@ -23,7 +23,7 @@ interface Pem {
 }
 
 export interface LoadedCertificates extends CertificateSet {
-  readonly pem: Readonly<Record<Audience, Pem>>;
+  readonly pem: Readonly<Record<RemoteKind, Pem>>;
   /** The TLS context for outgoing peer connections. */
   readonly context: SecureContext;
   readonly own: X509Certificate;
@@ -50,7 +50,7 @@ export function loadCertificates(paths: CertificatePaths, node?: string): Certif
     // name. If such a node uses TLS for peers, the expected name is taken from its current certificate.
     const name = node ?? (current && peerCaFile !== undefined ? nodeNameOf(current.own) : undefined);
     const loaded = parseCertificates(paths, (path) => texts[files.indexOf(path)] ?? '', name);
-    const lockout = current && lockoutBy(loaded, current, paths, Date.now());
+    const lockout = current && reloadLockoutProblem(loaded, current, paths, Date.now());
     if (lockout !== undefined) throw new CredentialError(lockout);
     return loaded;
   });
@@ -62,9 +62,9 @@ function parseCertificates(
   node: string | undefined,
 ): LoadedCertificates {
   const key = textOf(keyFile);
-  const chain = certificatesIn(certFile, textOf(certFile));
+  const chain = parsePemCertificates(certFile, textOf(certFile));
   const own = chain[0] as X509Certificate;
-  if (!own.checkPrivateKey(privateKeyIn(keyFile, key))) {
+  if (!own.checkPrivateKey(parsePemPrivateKey(keyFile, key))) {
     throw new CredentialError(`${keyFile} is not the key of the first certificate in ${certFile}`);
   }
   if (node !== undefined && nodeNameOf(own) !== node) {
@@ -72,8 +72,8 @@ function parseCertificates(
       `${certFile} is not a certificate for node ${node}: it needs the common name ${node} and both server and client key usages. Create one with torc cert node ${node}`,
     );
   }
-  const clientAuthorities = caFile === undefined ? [] : certificatesIn(caFile, textOf(caFile));
-  const peerAuthorities = peerCaFile === undefined ? [] : certificatesIn(peerCaFile, textOf(peerCaFile));
+  const clientAuthorities = caFile === undefined ? [] : parsePemCertificates(caFile, textOf(caFile));
+  const peerAuthorities = peerCaFile === undefined ? [] : parsePemCertificates(peerCaFile, textOf(peerCaFile));
   const ends = [clientAuthorities, peerAuthorities]
     .filter((authorities) => authorities.length > 0)
     .map((authorities) => {
@@ -108,12 +108,12 @@ export function nodeNameOf({ subject, keyUsage }: X509Certificate): string | und
   // Despite their declared types, both fields are undefined if the certificate lacks them.
   const usages = (keyUsage as readonly string[] | undefined) ?? [];
   const names = ((subject as string | undefined) ?? '').split('\n').filter((line) => line.startsWith('CN='));
-  const isForNodes = usages.includes(SERVER_AUTH) && usages.includes(CLIENT_AUTH);
+  const isForNodes = usages.includes(SERVER_AUTH_OID) && usages.includes(CLIENT_AUTH);
   return isForNodes && names.length === 1 ? names[0]?.slice('CN='.length) : undefined;
 }
 
 /** Returns at least one certificate. Throws a `CredentialError`. */
-export function certificatesIn(path: string, text: string): X509Certificate[] {
+export function parsePemCertificates(path: string, text: string): X509Certificate[] {
   const blocks = text.match(CERTIFICATE) ?? [];
   if (blocks.length === 0) {
     throw new CredentialError(
@@ -131,7 +131,7 @@ export function certificatesIn(path: string, text: string): X509Certificate[] {
 }
 
 /** Parses a PEM private key. Throws a `CredentialError` if the key is invalid or protected by a passphrase. */
-export function privateKeyIn(path: string, text: string): KeyObject {
+export function parsePemPrivateKey(path: string, text: string): KeyObject {
   if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(text)) {
     throw new CredentialError(
       `${path} is protected by a passphrase: remove the passphrase with openssl pkey -in ${path}`,

@@ -1,22 +1,22 @@
 /** The time until a node's certificates expire, as shown by INFO, the metrics and `torc status`. */
 
 /** A certificate that expires within this many days causes a warning. Published in `docs/operating/security.md`. */
-export const WARNING_DAYS = 14;
+export const EXPIRY_WARNING_DAYS = 14;
 
 const DAY_MS = 86_400_000;
 
 /** Whole days left. Negative after expiry. */
-export interface CertificateDays {
+export interface CertificateDaysLeft {
   readonly certificateDays: number;
   readonly authorityDays?: number;
 }
 
-export interface CertificateEnds {
+export interface CertificateExpiry {
   readonly expiresMs: number;
   readonly authorityExpiresMs: number | undefined;
 }
 
-export function daysLeft({ expiresMs, authorityExpiresMs }: CertificateEnds, nowMs: number): CertificateDays {
+export function daysLeft({ expiresMs, authorityExpiresMs }: CertificateExpiry, nowMs: number): CertificateDaysLeft {
   const days = (endMs: number): number => Math.floor((endMs - nowMs) / DAY_MS);
   const certificateDays = days(expiresMs);
   return authorityExpiresMs === undefined

@@ -17,39 +17,43 @@ export interface CertificateSet {
   readonly peerAuthorities: readonly X509Certificate[];
 }
 
-export interface FileNames {
+export interface CertificateFileNames {
   readonly certFile: string;
   readonly caFile?: string | undefined;
   readonly peerCaFile?: string | undefined;
 }
 
-export const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
+export const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
 
 /**
  * Checks whether switching from the `current` certificates to `next` would lock out clients or peers. Returns a
  * description of the problem, or `undefined` if the switch is safe.
  */
-export function lockoutBy(
+export function reloadLockoutProblem(
   next: CertificateSet,
   current: CertificateSet,
-  files: FileNames,
+  files: CertificateFileNames,
   nowMs: number,
 ): string | undefined {
   const known = faultsOf(current, files, nowMs);
   const fault = faultsOf(next, files, nowMs).find((one) => !known.includes(one));
   if (fault !== undefined) return fault;
-  if (next.peerAuthorities.length === 0 || shareAuthority(next.peerAuthorities, current.peerAuthorities)) {
+  if (next.peerAuthorities.length === 0 || haveCommonAuthority(next.peerAuthorities, current.peerAuthorities)) {
     return undefined;
   }
   return `${files.peerCaFile} contains none of the current CA certificates, so peers would be rejected: append the new CA certificate to the current ones instead of replacing them, or restart the node`;
 }
 
 /** Whether the lists share a key, or a CA in one list has signed a CA in the other. */
-export function shareAuthority(some: readonly X509Certificate[], others: readonly X509Certificate[]): boolean {
+export function haveCommonAuthority(some: readonly X509Certificate[], others: readonly X509Certificate[]): boolean {
   return some.some((one) => others.some((other) => vouchesFor(one, other) || vouchesFor(other, one)));
 }
 
-function faultsOf(set: CertificateSet, { certFile, caFile, peerCaFile }: FileNames, nowMs: number): string[] {
+function faultsOf(
+  set: CertificateSet,
+  { certFile, caFile, peerCaFile }: CertificateFileNames,
+  nowMs: number,
+): string[] {
   const { chain, clientAuthorities, peerAuthorities } = set;
   const hasExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo) < nowMs;
   const isEarly = ({ validFrom }: X509Certificate): boolean => Date.parse(validFrom) > nowMs;
@@ -57,11 +61,11 @@ function faultsOf(set: CertificateSet, { certFile, caFile, peerCaFile }: FileNam
   const isTrustedByPeers = peerAuthorities.some((one) => isValid(one) && chain.some((own) => vouchesFor(one, own)));
   // `keyUsage` is undefined if the certificate has no extended key usage extension. Such a certificate is valid for any
   // use, including as a server certificate.
-  const usages = (chain[0]?.keyUsage as readonly string[] | undefined) ?? [SERVER_AUTH];
+  const usages = (chain[0]?.keyUsage as readonly string[] | undefined) ?? [SERVER_AUTH_OID];
   const faults: string[] = [];
   if (chain.some(hasExpired)) faults.push(`${certFile} contains a certificate that has expired: renew it`);
   if (chain.some(isEarly)) faults.push(`${certFile} contains a certificate that is not valid yet: check the clock`);
-  if (!usages.includes(SERVER_AUTH)) faults.push(`${certFile} is not a server certificate`);
+  if (!usages.includes(SERVER_AUTH_OID)) faults.push(`${certFile} is not a server certificate`);
   if (clientAuthorities.length > 0 && !clientAuthorities.some(isValid)) {
     faults.push(`${caFile} contains no currently valid CA certificate`);
   }

@@ -3,9 +3,9 @@ import type { NodeLog } from '../log/node-log.ts';
 import { LogThrottle } from '../log/log-throttle.ts';
 import { CredentialError } from '../process/credential-files.ts';
 import { type Certificates, loadCertificates } from './certificates.ts';
-import { daysLeft, WARNING_DAYS } from './expiry.ts';
-import { shareAuthority } from './lockout.ts';
-import type { ClientCertificates } from './tls-acceptor.ts';
+import { daysLeft, EXPIRY_WARNING_DAYS } from './expiry.ts';
+import { haveCommonAuthority } from './lockout.ts';
+import type { ClientAuthMode } from './tls-acceptor.ts';
 
 /** A node's TLS settings, named after the corresponding Redis options. */
 export interface TlsOptions {
@@ -19,14 +19,14 @@ export interface TlsOptions {
   /** The CAs for peer certificates. Default: `tlsCaCertFile`. */
   readonly tlsClusterCaCertFile?: string;
   /** Whether clients must present a certificate. Default: `yes`. */
-  readonly tlsAuthClients?: ClientCertificates;
+  readonly tlsAuthClients?: ClientAuthMode;
 }
 
-export interface ClientTls {
+export interface ClientTlsSettings {
   /** The port for TLS clients; 0 picks a free port. If it equals the normal client port, that port accepts only TLS. */
   readonly port: number;
   readonly certificates: Certificates;
-  readonly authClients: ClientCertificates;
+  readonly authClients: ClientAuthMode;
   readonly failed: (client: string, why: string) => void;
 }
 
@@ -34,7 +34,7 @@ export interface ClientTls {
  * Returns `undefined` if no certificate is configured. `node` is the member name that it must have. Throws a
  * `CredentialError`.
  */
-export function certificatesOf(options: TlsOptions, node?: string): Certificates | undefined {
+export function loadNodeCertificates(options: TlsOptions, node?: string): Certificates | undefined {
   const { tlsCertFile: certFile, tlsKeyFile: keyFile, tlsCaCertFile: caFile } = options;
   if (certFile === undefined || keyFile === undefined) return undefined;
   const peerCaFile = options.tlsCluster === true ? (options.tlsClusterCaCertFile ?? caFile) : undefined;
@@ -42,11 +42,11 @@ export function certificatesOf(options: TlsOptions, node?: string): Certificates
 }
 
 /** Returns `undefined` if there is no TLS port for clients. */
-export function clientTls(
+export function clientTlsSettings(
   options: TlsOptions,
   certificates: Certificates | undefined,
   log: NodeLog,
-): ClientTls | undefined {
+): ClientTlsSettings | undefined {
   const { tlsPort: port, tlsAuthClients: authClients = 'yes' } = options;
   if (port === undefined) return undefined;
   if (certificates === undefined) throw new CredentialError('--tls-port needs --tls-cert-file and --tls-key-file');
@@ -62,9 +62,10 @@ export function watchCertificates(certificates: Certificates, { tlsPort }: TlsOp
     const { certificateDays, authorityDays } = daysLeft(certificates.value, Date.now());
     const days = Math.min(certificateDays, authorityDays ?? Infinity);
     log.emit('certificates-read', { certificateDays, authorityDays });
-    if (days < WARNING_DAYS) log.emit('certificates-end', { days });
+    if (days < EXPIRY_WARNING_DAYS) log.emit('certificates-end', { days });
     const { clientAuthorities, peerAuthorities } = certificates.value;
-    if (tlsPort !== undefined && shareAuthority(clientAuthorities, peerAuthorities)) log.emit('authority-shared', {});
+    if (tlsPort !== undefined && haveCommonAuthority(clientAuthorities, peerAuthorities))
+      log.emit('authority-shared', {});
   };
   report();
   certificates.watch({

@@ -1,22 +1,22 @@
 /** Runs the server side of TLS handshakes on already accepted connections, using the current certificates. */
 import type { Socket } from 'node:net';
 import { createServer, type SecureVersion, type Server, type TLSSocket } from 'node:tls';
-import type { Audience, Certificates, LoadedCertificates } from './certificates.ts';
-import { tlsProblem } from './tls-problem.ts';
+import type { RemoteKind, Certificates, LoadedCertificates } from './certificates.ts';
+import { describeTlsError } from './describe-tls-error.ts';
 
 /** Whether the other side must present a certificate. The values are those of Redis's `tls-auth-clients`. */
-export type ClientCertificates = 'yes' | 'no' | 'optional';
+export type ClientAuthMode = 'yes' | 'no' | 'optional';
 
 export type HandshakeOutcome =
   | { readonly socket: TLSSocket; readonly hasCertificate: boolean }
   | { readonly problem: string };
 
-const MIN_VERSIONS: Readonly<Record<Audience, SecureVersion>> = { clients: 'TLSv1.2', peers: 'TLSv1.3' };
+const MIN_VERSIONS: Readonly<Record<RemoteKind, SecureVersion>> = { clients: 'TLSv1.2', peers: 'TLSv1.3' };
 
 export class TlsAcceptor {
   readonly #certificates: Certificates;
-  readonly #wanted: ClientCertificates;
-  readonly #audience: Audience;
+  readonly #wanted: ClientAuthMode;
+  readonly #audience: RemoteKind;
   /**
    * The callbacks of handshakes in progress. They are keyed by the connection's addresses, because Node.js does not
    * expose the plain socket that a handshake started from.
@@ -24,7 +24,7 @@ export class TlsAcceptor {
   readonly #pending = new Map<string, (outcome: HandshakeOutcome) => void>();
   #current: { readonly loaded: LoadedCertificates; readonly server: Server } | undefined;
 
-  constructor(certificates: Certificates, wanted: ClientCertificates, audience: Audience) {
+  constructor(certificates: Certificates, wanted: ClientAuthMode, audience: RemoteKind) {
     this.#certificates = certificates;
     this.#wanted = wanted;
     this.#audience = audience;
@@ -68,7 +68,7 @@ export class TlsAcceptor {
     const options = { ...loaded.pem[this.#audience], minVersion, requestCert, rejectUnauthorized: false };
     const server = createServer(options, (socket) => this.#secured(socket));
     server.on('tlsClientError', (error, socket) => {
-      this.#pending.get(keyOf(socket))?.({ problem: tlsProblem(error) });
+      this.#pending.get(keyOf(socket))?.({ problem: describeTlsError(error) });
       socket.destroy();
     });
     this.#current = { loaded, server };
@@ -86,7 +86,7 @@ export class TlsAcceptor {
       return settle({ socket, hasCertificate });
     }
     settle?.({
-      problem: hasCertificate ? tlsProblem(socket.authorizationError) : 'the remote side sent no certificate',
+      problem: hasCertificate ? describeTlsError(socket.authorizationError) : 'the remote side sent no certificate',
     });
     socket.destroy();
   }

@@ -27,17 +27,17 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
 };
 
 /**
- * Maximum number of incoming connections. `MAX_STRANGERS` limits how many of them may still be in their handshake.
+ * Maximum number of incoming connections. `MAX_HANDSHAKING` limits how many of them may still be in their handshake.
  * Connections beyond either limit are rejected.
  */
-const MAX_TAKEN = 1024;
-const MAX_STRANGERS = 64;
+const MAX_INCOMING = 1024;
+const MAX_HANDSHAKING = 64;
 
 /**
  * The interval between timeout checks, as a fraction of the connect timeout or the silence timeout, whichever is
  * shorter.
  */
-const REVIEW_SHARE = 1 / 8;
+const TIMEOUT_CHECK_FRACTION = 1 / 8;
 
 /** A callback for a rejected peer connection. `why` is a reason code from `docs/internals/protocols/peer-wire.md`. */
 type RefusalListener = (peer: PeerIdentity | undefined, why: string) => void;
@@ -62,12 +62,12 @@ export class FrameTransport implements Transport, ConnectionOwner {
   readonly #network: LinkNetwork;
   /** All connections that are open or still closing. A connection is removed when its `closed` callback is called. */
   readonly #connections = new Set<PeerConnection>();
-  readonly #taken = new Set<PeerConnection>();
-  readonly #reviewMs: number;
+  readonly #incoming = new Set<PeerConnection>();
+  readonly #timeoutCheckMs: number;
   #accept: ((connection: Connection) => ConnectionHandler) | undefined;
   #isClosing = false;
   #whenEmpty: (() => void)[] = [];
-  #review: Timer | undefined;
+  #timeoutTimer: Timer | undefined;
 
   constructor({
     clock,
@@ -89,8 +89,8 @@ export class FrameTransport implements Transport, ConnectionOwner {
     this.refused = refused;
     this.#address = address;
     this.#network = network;
-    this.#reviewMs = Math.min(connectMs, silenceMs) * REVIEW_SHARE;
-    network.take((link) => this.#take(link));
+    this.#timeoutCheckMs = Math.min(connectMs, silenceMs) * TIMEOUT_CHECK_FRACTION;
+    network.listen((link) => this.#onIncoming(link));
   }
 
   /**
@@ -111,7 +111,7 @@ export class FrameTransport implements Transport, ConnectionOwner {
     assert(!this.#isClosing, 'transport.connect after close');
     assert(address !== this.#address, 'transport.connect to itself');
     const { link, node } = this.#network.dial(address) ?? { link: absentLink(this.clock), node: undefined };
-    return this.#adopt(new PeerConnection(this, link, { kind, handler, node }));
+    return this.#track(new PeerConnection(this, link, { kind, handler, node }));
   }
 
   async close(): Promise<void> {
@@ -128,37 +128,37 @@ export class FrameTransport implements Transport, ConnectionOwner {
 
   forget(connection: PeerConnection): void {
     this.#connections.delete(connection);
-    this.#taken.delete(connection);
+    this.#incoming.delete(connection);
     if (this.#connections.size > 0) return;
-    this.#review?.cancel();
-    this.#review = undefined;
+    this.#timeoutTimer?.cancel();
+    this.#timeoutTimer = undefined;
     // Wake the callers that are waiting for all connections to close. They run in a later microtask, so the last
     // connection's handler is still notified of the close before they continue.
     for (const resolve of this.#whenEmpty.splice(0)) resolve();
   }
 
-  #take(link: ByteLink): void {
-    let strangers = 0;
-    for (const connection of this.#taken) if (connection.isStranger) strangers += 1;
-    if (this.#isClosing || this.#taken.size >= MAX_TAKEN || strangers >= MAX_STRANGERS) {
-      link.cut();
+  #onIncoming(link: ByteLink): void {
+    let handshaking = 0;
+    for (const connection of this.#incoming) if (connection.isIncomingHandshake) handshaking += 1;
+    if (this.#isClosing || this.#incoming.size >= MAX_INCOMING || handshaking >= MAX_HANDSHAKING) {
+      link.destroy();
       return;
     }
-    this.#taken.add(this.#adopt(new PeerConnection(this, link, undefined)));
+    this.#incoming.add(this.#track(new PeerConnection(this, link, undefined)));
   }
 
-  #adopt(connection: PeerConnection): PeerConnection {
+  #track(connection: PeerConnection): PeerConnection {
     this.#connections.add(connection);
-    if (this.#review === undefined) this.#reviewLater();
+    if (this.#timeoutTimer === undefined) this.#checkTimeoutsLater();
     return connection;
   }
 
-  #reviewLater(): void {
-    const dueMs = this.clock.monotonicMs() + this.#reviewMs;
-    this.#review = this.clock.setTimer(this.#reviewMs, () => {
-      this.#reviewLater();
+  #checkTimeoutsLater(): void {
+    const dueMs = this.clock.monotonicMs() + this.#timeoutCheckMs;
+    this.#timeoutTimer = this.clock.setTimer(this.#timeoutCheckMs, () => {
+      this.#checkTimeoutsLater();
       const nowMs = this.clock.monotonicMs();
-      for (const connection of this.#connections) connection.review(nowMs, nowMs - dueMs);
+      for (const connection of this.#connections) connection.checkTimeouts(nowMs, nowMs - dueMs);
     });
   }
 }
@@ -169,6 +169,6 @@ function absentLink(clock: Clock): ByteLink {
     begin: (events) => clock.onTurnEnd(() => events.ended('refused')),
     write: () => {},
     finish: () => {},
-    cut: () => {},
+    destroy: () => {},
   };
 }

@@ -7,7 +7,7 @@ export interface ByteLink {
    * The authenticated name of the remote node, available once the link is connected. The first frame that the remote
    * node sends (its hello) must carry the same name.
    */
-  readonly provenNode?: string | undefined;
+  readonly authenticatedNode?: string | undefined;
   /** See `Connection.writesOncePerTurn`. */
   readonly writesOncePerTurn?: boolean;
   /** Starts delivering events. Must be called once, before any other method. */
@@ -19,7 +19,7 @@ export interface ByteLink {
   /** Closes the link after all written data has been sent. */
   finish(): void;
   /** Closes the link immediately, discarding unsent data. */
-  cut(): void;
+  destroy(): void;
 }
 
 /**
@@ -32,21 +32,21 @@ export interface LinkEvents {
   /** Delivers the first `length` bytes, by default all. They are valid only during the call. */
   data(bytes: Uint8Array, length?: number): void;
   /** Called when the other side closes the link, or it fails. */
-  ended(how: LinkEnd): void;
+  ended(how: LinkEndReason): void;
 }
 
 /**
  * Why a link ended. `refused`: nothing is listening at the address. `unreachable`: the operating system gave up
  * connecting.
  */
-export type LinkEnd = 'refused' | 'unreachable' | 'broken';
+export type LinkEndReason = 'refused' | 'unreachable' | 'broken';
 
 /** Creates outgoing links and accepts incoming ones. */
 export interface LinkNetwork {
   /** Creates an outgoing link to `address`. Returns `undefined` if the address is unknown. */
   dial(address: string): DialedLink | undefined;
   /** Registers the receiver of incoming links. Called once, before any `dial`. */
-  take(taker: (link: ByteLink) => void): void;
+  listen(onLink: (link: ByteLink) => void): void;
   /** Stops accepting links. */
   close(): void;
 }

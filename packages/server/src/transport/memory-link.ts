@@ -3,7 +3,7 @@
  * never re-entrant. Chunks are not copied.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
+import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
 
 /** The sender's and receiver's addresses. */
 export interface Route {
@@ -12,7 +12,7 @@ export interface Route {
 }
 
 /** Delivers events between the two ends of a link. */
-export interface Deliveries {
+export interface DeliveryScheduler {
   /** Runs the delivery callback now or later, preserving the order on each route. */
   deliver(route: Route, what: () => void): void;
   joined(link: MemoryLink): void;
@@ -20,23 +20,28 @@ export interface Deliveries {
 }
 
 /** The accepting end of a new link. Calling `take` delivers it to the listening node as an incoming link. */
-export interface FarEnd {
+export interface RemoteEnd {
   readonly far: MemoryLink;
   take(): void;
 }
 
 export class MemoryLink implements ByteLink {
   readonly route: Route;
-  readonly #network: Deliveries;
+  readonly #network: DeliveryScheduler;
   readonly #clock: Clock;
   /** Looks up the remote end of an outgoing link. Undefined for an incoming link, whose remote end is already known. */
-  readonly #dial: ((near: MemoryLink) => FarEnd | undefined) | undefined;
+  readonly #dial: ((near: MemoryLink) => RemoteEnd | undefined) | undefined;
   #other: MemoryLink | undefined;
   #events: LinkEvents | undefined;
   /** Whether this end has stopped sending. */
-  #isCut = false;
+  #isStopped = false;
 
-  constructor(network: Deliveries, clock: Clock, route: Route, dial?: (near: MemoryLink) => FarEnd | undefined) {
+  constructor(
+    network: DeliveryScheduler,
+    clock: Clock,
+    route: Route,
+    dial?: (near: MemoryLink) => RemoteEnd | undefined,
+  ) {
     this.route = route;
     this.#network = network;
     this.#clock = clock;
@@ -44,7 +49,7 @@ export class MemoryLink implements ByteLink {
     network.joined(this);
   }
 
-  static taken(network: Deliveries, clock: Clock, other: MemoryLink): MemoryLink {
+  static accepted(network: DeliveryScheduler, clock: Clock, other: MemoryLink): MemoryLink {
     const { from, to } = other.route;
     const link: MemoryLink = new MemoryLink(network, clock, { from: to, to: from });
     link.#other = other;
@@ -58,7 +63,7 @@ export class MemoryLink implements ByteLink {
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
     this.#later(() => {
-      if (this.#isCut) return;
+      if (this.#isStopped) return;
       for (const chunk of chunks) this.#other?.receive(chunk);
       done();
     });
@@ -69,22 +74,22 @@ export class MemoryLink implements ByteLink {
     this.#later(() => this.#leave());
   }
 
-  cut(): void {
+  destroy(): void {
     this.#events = undefined;
-    this.#isCut = true;
+    this.#isStopped = true;
     this.#later(() => this.#leave());
   }
 
   /** Simulates a connection failure: this end of the link stops sending, and reports that the link is broken. */
-  breakOff(): void {
-    this.#isCut = true;
+  breakConnection(): void {
+    this.#isStopped = true;
     this.#clock.onTurnEnd(() => this.end('broken'));
   }
 
   /** Stops this end without notifying its owner, which has been killed. */
-  perish(): void {
+  kill(): void {
     this.#events = undefined;
-    this.#isCut = true;
+    this.#isStopped = true;
     this.#network.left(this);
   }
 
@@ -94,16 +99,16 @@ export class MemoryLink implements ByteLink {
   }
 
   /** Closes this end, and reports the reason to its owner. */
-  end(how: LinkEnd): void {
+  end(how: LinkEndReason): void {
     const events = this.#events;
     this.#events = undefined;
-    this.#isCut = true;
+    this.#isStopped = true;
     this.#network.left(this);
     events?.ended(how);
   }
 
   #connect(): void {
-    if (this.#isCut) return;
+    if (this.#isStopped) return;
     const found = this.#dial?.(this);
     if (found === undefined) {
       this.end('refused');
@@ -116,7 +121,7 @@ export class MemoryLink implements ByteLink {
 
   /** Closes this end. The other end is notified after all data in transit has arrived. */
   #leave(): void {
-    this.#isCut = true;
+    this.#isStopped = true;
     this.#network.left(this);
     this.#other?.end('broken');
   }

@@ -16,17 +16,17 @@ import {
   type Connection,
   type ConnectionHandler,
   type ConnectionKind,
-  leadersDiffer,
+  isReplicationModeMismatch,
   type PeerIdentity,
   type SendResult,
   type TransportLimits,
 } from '@torc/base/ports/transport';
 import { decodeBye, encodeBye, type ByeReason } from '@torc/wire/frame/bye';
 import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
-import { BROKEN, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
+import { FRAME_ERROR, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, versionOfHello, WIRE_VERSION, type Hello } from '@torc/wire/frame/hello';
-import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
-import { OutQueue } from './out-queue.ts';
+import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
+import { SendQueue } from './send-queue.ts';
 
 /** An idle side sends a probe after this fraction of the silence timeout. */
 const PROBE_SHARE = 1 / 4;
@@ -47,7 +47,7 @@ export interface ConnectionOwner {
 }
 
 /** The parameters of an outgoing connection. */
-export interface Dialing {
+export interface DialOptions {
   readonly kind: ConnectionKind;
   readonly handler: ConnectionHandler;
   readonly node: string | undefined;
@@ -56,9 +56,9 @@ export interface Dialing {
 export class PeerConnection implements Connection, LinkEvents {
   readonly #owner: ConnectionOwner;
   readonly #link: ByteLink;
-  readonly #dialing: Dialing | undefined;
+  readonly #dialing: DialOptions | undefined;
   readonly #reader = new FrameReader();
-  readonly #queue = new OutQueue();
+  readonly #queue = new SendQueue();
   #handler: ConnectionHandler | undefined;
   #state: 'opening' | 'open' | 'closing' | 'ended' = 'opening';
   #kind: ConnectionKind;
@@ -68,23 +68,23 @@ export class PeerConnection implements Connection, LinkEvents {
   #isFlushSet = false;
   #owesDrained = false;
   /** Whether any bytes have been received. */
-  #isAnswered = false;
+  #hasReceived = false;
   #isConnected = false;
   /** Monotonic times of the connection's start, the last receive and the last completed send. */
   #beganMs: number;
-  #heardMs: number;
-  #spokeMs: number;
+  #lastReceiveMs: number;
+  #lastSendMs: number;
 
   /** `dialing` is `undefined` for an incoming connection. */
-  constructor(owner: ConnectionOwner, link: ByteLink, dialing: Dialing | undefined) {
+  constructor(owner: ConnectionOwner, link: ByteLink, dialing: DialOptions | undefined) {
     this.#owner = owner;
     this.#link = link;
     this.#dialing = dialing;
     this.#kind = dialing?.kind ?? 'urgent';
     this.#handler = dialing?.handler;
     this.#beganMs = owner.clock.monotonicMs();
-    this.#heardMs = this.#beganMs;
-    this.#spokeMs = this.#beganMs;
+    this.#lastReceiveMs = this.#beganMs;
+    this.#lastSendMs = this.#beganMs;
     link.begin(this);
   }
 
@@ -105,7 +105,7 @@ export class PeerConnection implements Connection, LinkEvents {
   }
 
   /** Whether this is an incoming connection that has not completed its handshake. */
-  get isStranger(): boolean {
+  get isIncomingHandshake(): boolean {
     return this.#dialing === undefined && this.#state === 'opening';
   }
 
@@ -128,7 +128,7 @@ export class PeerConnection implements Connection, LinkEvents {
   }
 
   push(): void {
-    if (this.#state === 'open') this.#goOut();
+    if (this.#state === 'open') this.#writeQueued();
   }
 
   close(): void {
@@ -138,24 +138,24 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#end('closed');
     } else if (this.#state === 'open') {
       this.#state = 'closing';
-      this.#spokeMs = this.#owner.clock.monotonicMs();
+      this.#lastSendMs = this.#owner.clock.monotonicMs();
       this.#queue.push(BYE, encodeBye('closed'), 0, 1, false);
       this.#flushSoon();
     }
   }
 
   /** Enforces the timeouts, and probes an idle peer. `lateMs` is how long this process was stalled. */
-  review(nowMs: number, lateMs: number): void {
+  checkTimeouts(nowMs: number, lateMs: number): void {
     // Time during which this process was stalled does not count against the peer.
-    this.#heardMs += lateMs;
+    this.#lastReceiveMs += lateMs;
     this.#beganMs += lateMs;
     const { connectMs, silenceMs } = this.#owner.limits;
     if (this.#state === 'opening') {
       if (nowMs - this.#beganMs >= connectMs) this.#end('timed-out');
     } else if (this.#state === 'open') {
-      if (nowMs - this.#heardMs >= silenceMs) this.#end('timed-out');
-      else if (this.#queue.isEmpty && nowMs - this.#spokeMs >= silenceMs * PROBE_SHARE) this.#probe();
-    } else if (this.#state === 'closing' && nowMs - this.#spokeMs >= connectMs) {
+      if (nowMs - this.#lastReceiveMs >= silenceMs) this.#end('timed-out');
+      else if (this.#queue.isEmpty && nowMs - this.#lastSendMs >= silenceMs * PROBE_SHARE) this.#probe();
+    } else if (this.#state === 'closing' && nowMs - this.#lastSendMs >= connectMs) {
       // Do not wait indefinitely for a peer that has stopped reading.
       this.#end('closed');
     }
@@ -169,21 +169,21 @@ export class PeerConnection implements Connection, LinkEvents {
 
   data(bytes: Uint8Array, length: number = bytes.length): void {
     if (this.#state === 'ended') return;
-    this.#heardMs = this.#owner.clock.monotonicMs();
-    this.#isAnswered = true;
+    this.#lastReceiveMs = this.#owner.clock.monotonicMs();
+    this.#hasReceived = true;
     this.#reader.feed(bytes, length);
     while (!this.#hasEnded()) {
       const progress = this.#reader.next();
-      if (progress === MORE) return;
-      if (progress === BROKEN) this.#end('reset');
+      if (progress === NEED_MORE) return;
+      if (progress === FRAME_ERROR) this.#end('reset');
       else this.#frame();
     }
   }
 
-  ended(how: LinkEnd): void {
+  ended(how: LinkEndReason): void {
     if (this.#state !== 'opening' || how === 'broken') {
       // A peer that closes the link without sending anything is not accepting connections.
-      const isTurnedAway = this.#state === 'opening' && this.#isConnected && !this.#isAnswered;
+      const isTurnedAway = this.#state === 'opening' && this.#isConnected && !this.#hasReceived;
       this.#end(isTurnedAway ? 'refused' : 'reset');
     } else {
       this.#end(how === 'refused' ? 'refused' : 'timed-out');
@@ -201,12 +201,12 @@ export class PeerConnection implements Connection, LinkEvents {
     } else if (kind === BYE) {
       this.#end(reasonOf(decodeBye(bytes, start, end)));
     } else if (kind === HELLO) {
-      this.#greeted(bytes, start, end);
+      this.#onHello(bytes, start, end);
     }
   }
 
   /** Handles the other side's hello frame. */
-  #greeted(bytes: Uint8Array, start: number, end: number): void {
+  #onHello(bytes: Uint8Array, start: number, end: number): void {
     const version = versionOfHello(bytes, start, end);
     if (version !== undefined && version !== WIRE_VERSION) {
       this.#owner.refused(undefined, 'unknown-version');
@@ -234,8 +234,8 @@ export class PeerConnection implements Connection, LinkEvents {
     const mine = this.#owner.identity;
     if (identity.clusterId !== mine.clusterId) return 'another-cluster';
     if (identity.node === mine.node) return 'same-name';
-    if (identity.node !== (this.#link.provenNode ?? identity.node)) return 'another-node';
-    if (leadersDiffer(identity, mine)) return 'leaders-differ';
+    if (identity.node !== (this.#link.authenticatedNode ?? identity.node)) return 'another-node';
+    if (isReplicationModeMismatch(identity, mine)) return 'leaders-differ';
     if (this.#dialing === undefined) return this.#owner.accept === undefined ? 'refused' : undefined;
     return this.#dialing.node !== undefined && identity.node !== this.#dialing.node ? 'another-node' : undefined;
   }
@@ -275,7 +275,7 @@ export class PeerConnection implements Connection, LinkEvents {
     const frame = new Uint8Array(HEADER_BYTES + payload.length);
     writeFrame(frame, 0, kind, number, payload, 0, payload.length);
     this.#isWriting = true;
-    this.#link.write([frame], this.#wrote);
+    this.#link.write([frame], this.#onWritten);
   }
 
   #flushSoon(): void {
@@ -286,39 +286,39 @@ export class PeerConnection implements Connection, LinkEvents {
 
   readonly #flush = (): void => {
     this.#isFlushSet = false;
-    this.#goOut();
+    this.#writeQueued();
   };
 
-  #goOut(): void {
+  #writeQueued(): void {
     if (this.#isWriting || this.#state === 'ended' || this.#queue.isEmpty) return;
     // Try to write synchronously, unless a sender is waiting for the `drained` callback. This method may be running
     // inside that sender's call, and `drained` must not be called re-entrantly. The asynchronous write below avoids
     // that.
     if (!this.#owesDrained && this.#queue.sendNow(this.#link)) {
-      this.#spokeMs = this.#owner.clock.monotonicMs();
+      this.#lastSendMs = this.#owner.clock.monotonicMs();
       return;
     }
     this.#isWriting = true;
-    this.#link.write(this.#queue.take(), this.#wrote);
+    this.#link.write(this.#queue.take(), this.#onWritten);
   }
 
-  readonly #wrote = (): void => {
+  readonly #onWritten = (): void => {
     this.#isWriting = false;
     if (this.#state !== 'open' && this.#state !== 'closing') return;
     this.#queue.sent();
-    this.#spokeMs = this.#owner.clock.monotonicMs();
-    this.#goOut();
+    this.#lastSendMs = this.#owner.clock.monotonicMs();
+    this.#writeQueued();
     if (!this.#owesDrained || this.#state !== 'open') return;
     if (this.#queue.countedBytes > this.#owner.limits.highWaterBytes / 2) return;
     this.#owesDrained = false;
     this.#handler?.drained();
   };
 
-  #end(reason: CloseReason, letGo: () => void = () => this.#link.cut()): void {
+  #end(reason: CloseReason, closeLink: () => void = () => this.#link.destroy()): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
     this.#queue.clear();
-    letGo();
+    closeLink();
     this.#owner.clock.onTurnEnd(() => {
       this.#owner.forget(this);
       const heard = this.#isClosedHere ? 'closed' : reason;

@@ -1,9 +1,9 @@
 /** A link over a TCP or TLS socket. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Socket } from 'node:net';
-import { READ_BYTES, readInPlace } from '../net/read-in-place.ts';
+import { READ_BUFFER_BYTES, withSharedReadBuffer } from '../net/shared-read-buffer.ts';
 import { writeNow } from '../net/write-now.ts';
-import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
+import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
 
 /** How long the other side may take to close after this side has finished. */
 const LINGER_MS = 1000;
@@ -12,22 +12,22 @@ const LINGER_MS = 1000;
  * How long one socket may keep being read in a single event-loop turn. Without this limit, Node.js reads up to 2 MiB
  * from a busy socket before it moves on.
  */
-const SHARE_MS = 3;
+const READ_LIMIT_MS = 3;
 
 /** A connection that has passed peer authentication. */
-export interface OpenSocket {
+export interface AuthenticatedSocket {
   readonly socket: Socket;
   /** Bytes that have already been read from the socket. */
   readonly head?: Uint8Array;
   readonly node?: string;
 }
 
-type Dial = (signal: AbortSignal) => Promise<OpenSocket | LinkEnd>;
+type Dial = (signal: AbortSignal) => Promise<AuthenticatedSocket | LinkEndReason>;
 
 export class TcpLink implements ByteLink {
-  provenNode: string | undefined;
+  authenticatedNode: string | undefined;
   readonly #clock: Clock;
-  readonly #source: OpenSocket | Dial;
+  readonly #source: AuthenticatedSocket | Dial;
   readonly #dialing = new AbortController();
   #socket: Socket | undefined;
   #events: LinkEvents | undefined;
@@ -37,7 +37,7 @@ export class TcpLink implements ByteLink {
    */
   #busySinceMs: number | undefined;
 
-  private constructor(clock: Clock, source: OpenSocket | Dial) {
+  private constructor(clock: Clock, source: AuthenticatedSocket | Dial) {
     this.#clock = clock;
     this.#source = source;
     // Keep a reference to an already open socket, so that it can be closed (`destroy`) even if the link is never
@@ -46,7 +46,7 @@ export class TcpLink implements ByteLink {
   }
 
   /** Wraps an incoming connection. */
-  static taken(clock: Clock, open: OpenSocket): TcpLink {
+  static accepted(clock: Clock, open: AuthenticatedSocket): TcpLink {
     return new TcpLink(clock, open);
   }
 
@@ -92,7 +92,7 @@ export class TcpLink implements ByteLink {
     socket.once('close', () => clearTimeout(linger));
   }
 
-  cut(): void {
+  destroy(): void {
     this.#events = undefined;
     if (this.#socket === undefined) this.#dialing.abort();
     else this.#socket.destroy();
@@ -108,7 +108,7 @@ export class TcpLink implements ByteLink {
     events.connected();
   }
 
-  #takeShare(socket: Socket, bytes: Uint8Array, length: number): void {
+  #readWithTimeLimit(socket: Socket, bytes: Uint8Array, length: number): void {
     if (this.#busySinceMs === undefined) {
       this.#busySinceMs = this.#clock.monotonicMs();
       this.#clock.onTurnEnd(() => {
@@ -117,13 +117,13 @@ export class TcpLink implements ByteLink {
       });
     }
     this.#events?.data(bytes, length);
-    if (this.#clock.monotonicMs() - this.#busySinceMs >= SHARE_MS) socket.pause();
+    if (this.#clock.monotonicMs() - this.#busySinceMs >= READ_LIMIT_MS) socket.pause();
   }
 
-  #attach({ socket: given, head, node }: OpenSocket): void {
-    const socket = 'encrypted' in given ? given.resume() : readInPlace(given);
+  #attach({ socket: given, head, node }: AuthenticatedSocket): void {
+    const socket = 'encrypted' in given ? given.resume() : withSharedReadBuffer(given);
     this.#socket = socket;
-    this.provenNode = node;
+    this.authenticatedNode = node;
     const end = (): void => {
       const events = this.#events;
       this.#events = undefined;
@@ -135,8 +135,8 @@ export class TcpLink implements ByteLink {
       // A TLS socket delivers a `Buffer`. Wrap it in a plain `Uint8Array`, because receivers expect `slice` to copy,
       // and `Buffer.slice` does not.
       const bytes = Buffer.isBuffer(chunk) ? new Uint8Array(chunk.buffer, chunk.byteOffset, length) : chunk;
-      if (length < READ_BYTES) this.#events?.data(bytes, length);
-      else this.#takeShare(socket, bytes, length);
+      if (length < READ_BUFFER_BYTES) this.#events?.data(bytes, length);
+      else this.#readWithTimeLimit(socket, bytes, length);
     });
     socket.on('error', () => socket.destroy());
     socket.on('end', end);

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { infoNumber } from '@torc/testkit/clients/info';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
-import { Resident } from '@torc/testkit/processes/resident';
+import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -20,10 +20,12 @@ const SILENT = 30;
  */
 const MAX_GROWN_BYTES = (256 + 128) * MIB;
 
-test('clients that stall in the middle of large commands do not block writes by others', { skip: torcOnly }, async () => {
+test('clients that stall in the middle of large commands do not block writes by others', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using torc = await TorcProcess.start();
   using other = await RawClient.connect(torc.port);
-  const resident = new Resident(torc.pid);
+  const resident = new ResidentMemoryMeter(torc.pid);
   const told: Reply[] = [];
   const half = Buffer.concat([
     Buffer.from('*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$17000000\r\n'),

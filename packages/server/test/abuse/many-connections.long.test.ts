@@ -7,11 +7,11 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { converse } from '@torc/testkit/clients/conversation';
+import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 import { infoNumber } from '@torc/testkit/clients/info';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
-import { Resident } from '@torc/testkit/processes/resident';
+import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { untilNumber } from '@torc/testkit/until';
 
@@ -42,7 +42,7 @@ const manners: readonly ((socket: Socket, round: number) => void)[] = [
   },
 ];
 
-describe('a node with 10,000 connections', { skip: torcOnly }, () => {
+describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
   let torc: TorcProcess;
   let other: RawClient;
   const sockets = new Set<Socket>();
@@ -68,7 +68,7 @@ describe('a node with 10,000 connections', { skip: torcOnly }, () => {
   });
 
   test('idle and misbehaving connections use bounded memory, and other clients are served', async () => {
-    const resident = new Resident(torc.pid);
+    const resident = new ResidentMemoryMeter(torc.pid);
     const idle = MAX - HOSTILE - 10;
     for (let n = 0; n < idle; n += 100)
       await Promise.all(Array.from({ length: Math.min(100, idle - n) }, () => open()));
@@ -76,7 +76,7 @@ describe('a node with 10,000 connections', { skip: torcOnly }, () => {
     const each = resident.grownBytes / idle;
     assert.ok(each <= IDLE_BYTES, `an idle connection costs ${Math.round(each / KIB)} KiB`);
 
-    const crowd = new Resident(torc.pid);
+    const crowd = new ResidentMemoryMeter(torc.pid);
     const hostile = await Promise.all(Array.from({ length: HOSTILE }, () => open()));
     for (let round = 0; round < 200; round += 1) {
       for (const [n, socket] of hostile.entries()) manners[n % manners.length]?.(socket, round);
@@ -98,7 +98,7 @@ describe('a node with 10,000 connections', { skip: torcOnly }, () => {
     await untilNumber('the server is full', 30_000, clients, (count) => count === MAX);
     const before = await infoNumber(other, 'rejected_connections');
     for (let n = 0; n < 3; n += 1) {
-      assert.deepEqual(await converse(torc.port, ''), {
+      assert.deepEqual(await exchangeRawBytes(torc.port, ''), {
         answer: '-ERR max number of clients reached\r\n',
         ended: 'closed',
       });

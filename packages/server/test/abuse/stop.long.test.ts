@@ -5,28 +5,32 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
-import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const MIB = 1024 * 1024;
 /** The number of writes per batch. Batches are sent for as long as the node accepts them. */
 const WRITES = 500;
 
-test('on SIGTERM a standalone node answers running commands, rejects the rest, and keeps acknowledged writes', { skip: torcOnly }, async () => {
+test('on SIGTERM a standalone node answers running commands, rejects the rest, and keeps acknowledged writes', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using torc = await TorcProcess.start();
   const replies = await stopAmongClients(torc);
   await torc.restart();
   await assertTold(torc.port, replies);
 });
 
-test('on SIGTERM a ring member answers running commands, rejects the rest, and keeps acknowledged writes', { skip: torcOnly }, async () => {
+test('on SIGTERM a ring member answers running commands, rejects the rest, and keeps acknowledged writes', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using ring = await TorcRing.start(3);
   const replies = await stopAmongClients(ring.node(1));
   await ring.node(1).restart();
-  await joined(ring.node(1));
+  await waitUntilJoined(ring.node(1));
   await assertTold(ring.node(2).port, replies);
 });
 

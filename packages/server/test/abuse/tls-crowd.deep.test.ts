@@ -6,10 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { HostProcess } from '@torc/testkit/processes/hosts';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 
 const CROWD = 5000;
 /** The clients are spread over several processes, because a single client process would be slower than the node. */
@@ -17,7 +17,9 @@ const PROCESSES = 5;
 const CLIENTS = fileURLToPath(new URL('../fixtures/tls-clients.ts', import.meta.url));
 const LIMIT_MS = 60_000;
 
-test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring keeps answering`, { skip: torcOnly }, async (t) => {
+test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring keeps answering`, {
+  skip: skipUnlessTorc,
+}, async (t) => {
   using authority = await TestAuthority.make();
   const ports = await freePorts(3);
   const list = ports.map((port, at) => `n${at}=127.0.0.1:${port + 10_000}`).join();
@@ -28,18 +30,18 @@ test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring
   await using first = await start(0);
   await using second = await start(1);
   await using third = await start(2);
-  await Promise.all([first, second, third].map(joined));
+  await Promise.all([first, second, third].map(waitUntilJoined));
   const [port = 0] = ports;
   using steady = await RawClient.connectTls(port, { ca: authority.cert });
 
   const args = ['--conditions=torc-src', CLIENTS, `${port}`, `${CROWD / PROCESSES}`];
   const crowd = Array.from({ length: PROCESSES }, () => new HostProcess(process.execPath, args));
   t.after(() => Promise.all(crowd.map((one) => one.stop())));
-  await Promise.all(crowd.map((one) => one.says(/^ready$/m)));
+  await Promise.all(crowd.map((one) => one.waitForOutput(/^ready$/m)));
   const beganMs = performance.now();
   for (const { child } of crowd) child.stdin?.write('go\n');
   const state = { isOver: false };
-  const served = Promise.all(crowd.map((one) => one.says(/^served/m))).finally(() => (state.isOver = true));
+  const served = Promise.all(crowd.map((one) => one.waitForOutput(/^served/m))).finally(() => (state.isOver = true));
   const waitsMs: number[] = [];
   const write = async (): Promise<void> => {
     while (!state.isOver) {

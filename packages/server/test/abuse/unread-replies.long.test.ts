@@ -10,9 +10,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { infoOf } from '@torc/testkit/clients/info';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
-import { Resident } from '@torc/testkit/processes/resident';
+import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { ErrorReply, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
@@ -47,7 +47,7 @@ const askings: readonly Asking[] = [
 ];
 
 for (const where of ['a standalone node', 'a member of a ring'] as const) {
-  describe(`clients that do not read their replies, on ${where}`, { skip: torcOnly }, () => {
+  describe(`clients that do not read their replies, on ${where}`, { skip: skipUnlessTorc }, () => {
     let ring: TorcRing | undefined;
     let torc: TorcProcess;
     let other: RawClient;
@@ -68,7 +68,7 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
 
     for (const { how, commands } of askings) {
       test(`memory stays bounded when the values are requested ${how}`, async () => {
-        const resident = new Resident(torc.pid);
+        const resident = new ResidentMemoryMeter(torc.pid);
         const greedy = await Promise.all(Array.from({ length: GREEDY }, () => RawClient.connect(torc.port)));
         for (const { socket } of greedy) {
           socket.pause();
@@ -76,8 +76,8 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
         }
         await restOf(other);
         const grown = Math.round(resident.peakGrownBytes / MIB);
-        const most = ring !== undefined && commands[0]?.[0] === 'MGET' ? MAX_GROWN_THERE_BYTES : MAX_GROWN_BYTES;
-        assert.ok(resident.peakGrownBytes <= most, `resident memory grew by ${grown} MiB`);
+        const maxBytes = ring !== undefined && commands[0]?.[0] === 'MGET' ? MAX_GROWN_THERE_BYTES : MAX_GROWN_BYTES;
+        assert.ok(resident.peakGrownBytes <= maxBytes, `resident memory grew by ${grown} MiB`);
         for (const { socket } of greedy) socket.destroy();
         assert.deepEqual(await inTime(other, 'GET', 'large:3'), Buffer.alloc(MIB, 'large:3'));
       });
@@ -95,7 +95,7 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
 }
 
 test('clients that do not read are evicted to make room for others, and NO-EVICT clients last', {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
 }, async () => {
   await using torc = await TorcProcess.start();
   using other = await RawClient.connect(torc.port);

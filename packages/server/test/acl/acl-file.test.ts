@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { userRules } from '@torc/commands/acl/user';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
 import { parseAclFile } from '../../src/acl/acl-file.ts';
 import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { readPasswordFile } from '../../src/process/text-file.ts';

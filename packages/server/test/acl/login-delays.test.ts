@@ -8,14 +8,14 @@ import { LoginDelays } from '../../src/acl/login-delays.ts';
 
 test('the login delay of an address doubles up to a second, and resets after a minute without failures', () => {
   const delays = new LoginDelays();
-  const taken = Array.from({ length: 9 }, (_, at) => delays.failed('a', at));
+  const taken = Array.from({ length: 9 }, (_, at) => delays.recordFailure('a', at));
   assert.deepEqual(taken, [10, 20, 40, 80, 160, 320, 640, 1000, 1000]);
-  assert.equal(delays.failed('b', 10), 10);
-  assert.equal(delays.failed('a', 61_000), 10);
+  assert.equal(delays.recordFailure('b', 10), 10);
+  assert.equal(delays.recordFailure('a', 61_000), 10);
 });
 
 test('the oldest address is forgotten when the table of addresses is full', () => {
   const delays = new LoginDelays();
-  for (let address = 0; address <= 4096; address += 1) delays.failed(String(address), 0);
-  assert.deepEqual([delays.failed('1', 0), delays.failed('0', 0)], [20, 10]);
+  for (let address = 0; address <= 4096; address += 1) delays.recordFailure(String(address), 0);
+  assert.deepEqual([delays.recordFailure('1', 0), delays.recordFailure('0', 0)], [20, 10]);
 });

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { type Needs, Rights } from '@torc/commands/acl/rights';
-import { NEW_USER, OPEN_USER, type User, userRules } from '@torc/commands/acl/user';
+import { type RequiredPermissions, Rights } from '@torc/commands/acl/rights';
+import { NEW_USER, INITIAL_DEFAULT_USER, type User, userRules } from '@torc/commands/acl/user';
 import { applyRules, RuleError, rulesWithoutEffect } from '../../src/acl/rules.ts';
 import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
 
@@ -37,7 +37,7 @@ function tolerant(user: User, words: readonly string[]): User {
   }
 }
 
-function needs(command: string, first?: string): Needs {
+function needs(command: string, first?: string): RequiredPermissions {
   return {
     command,
     firstArgument: () => first,
@@ -75,7 +75,7 @@ test('dropping overridden rules changes no permission', () => {
 
 test('a user is unlimited only with all commands, keys, channels and databases', () => {
   const isUnlimited = (rules: string): boolean =>
-    new Rights(applyRules(OPEN_USER, rules.split(' '), strict), catalog).isUnlimited;
+    new Rights(applyRules(INITIAL_DEFAULT_USER, rules.split(' '), strict), catalog).isUnlimited;
   for (const rules of ['on', '+get', 'resetkeys %R~* %W~*', '-@all (+@all ~* &*)'])
     assert.ok(isUnlimited(rules), rules);
   for (const rules of ['-get', 'resetchannels &a*', 'db=0', 'resetkeys ~a*', 'resetkeys %R~*', '-@all +get'])

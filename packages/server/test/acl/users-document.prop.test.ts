@@ -5,10 +5,10 @@ import { CodecError } from '@torc/base/errors';
 import * as fc from 'fast-check';
 import {
   documentText,
-  merge,
+  mergeUsers,
   nextStamp,
   parseDocument,
-  withChanges,
+  withUserChanges,
   type UsersDocument,
 } from '../../src/acl/users-document.ts';
 
@@ -22,10 +22,10 @@ const RUNS = { numRuns: 500, seed: 1 };
 test('merging is commutative, associative and idempotent', () => {
   fc.assert(
     fc.property(document, document, document, (a, b, c) => {
-      assert.equal(documentText(merge(a, b)), documentText(merge(b, a)));
-      assert.equal(documentText(merge(merge(a, b), c)), documentText(merge(a, merge(b, c))));
-      const both = merge(a, b);
-      assert.equal(merge(both, b), both);
+      assert.equal(documentText(mergeUsers(a, b)), documentText(mergeUsers(b, a)));
+      assert.equal(documentText(mergeUsers(mergeUsers(a, b), c)), documentText(mergeUsers(a, mergeUsers(b, c))));
+      const both = mergeUsers(a, b);
+      assert.equal(mergeUsers(both, b), both);
     }),
     RUNS,
   );
@@ -34,8 +34,8 @@ test('merging is commutative, associative and idempotent', () => {
 test('a change or deletion wins over every entry that its node knew, regardless of the clock', () => {
   fc.assert(
     fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
-      const after = withChanges(before, new Map([[who, now]]), nextStamp(before, wallMs));
-      assert.equal(merge(before, after).get(who)?.rules, now);
+      const after = withUserChanges(before, new Map([[who, now]]), nextStamp(before, wallMs));
+      assert.equal(mergeUsers(before, after).get(who)?.rules, now);
     }),
     RUNS,
   );

@@ -13,11 +13,11 @@ import { sleep } from '@torc/node/time/sleep';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { NO_USERS } from '../../src/acl/settings-import.ts';
-import { merge, type UsersDocument } from '../../src/acl/users-document.ts';
+import { mergeUsers, type UsersDocument } from '../../src/acl/users-document.ts';
 import type { StoredUsers } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
 import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
-import { Seeded } from '../differential/random.ts';
+import { SeededRandom } from '../differential/random.ts';
 
 const ACTORS = [0, 1, 2, 3, 4];
 
@@ -30,7 +30,7 @@ interface Running {
 class World {
   readonly scheduler = new Scheduler();
   readonly clock = new SimClock(this.scheduler, { wallStartMs: 1_000_000 });
-  readonly random: Seeded;
+  readonly random: SeededRandom;
   readonly nodes: Running[] = [];
   readonly disks: (StoredUsers | undefined)[] = [];
   /** The merge of every users document that was ever written to any node's disk. */
@@ -42,7 +42,7 @@ class World {
   readonly #neverRetries: boolean;
 
   constructor(seed: number, neverRetries = false) {
-    this.random = new Seeded(seed);
+    this.random = new SeededRandom(seed);
     this.#neverRetries = neverRetries;
     for (const actor of ACTORS) this.restart(actor);
   }
@@ -60,7 +60,7 @@ class World {
       if (this.node(actor).users !== users || this.random.chance(this.troublePercent))
         throw new DiskError('full', 'users', 'full');
       this.disks[actor] = stored;
-      this.written = merge(this.written, stored.document);
+      this.written = mergeUsers(this.written, stored.document);
     };
     const users: Users = new Users({
       catalog,
@@ -136,7 +136,7 @@ async function converges(world: World): Promise<boolean> {
   const all = new Users({ catalog, wallMs: () => 0, stored: { ...NO_USERS, document: world.written } });
   return ACTORS.every((actor) => {
     const onDisk = world.disks[actor]?.document ?? new Map();
-    return merge(onDisk, world.written) === onDisk && world.node(actor).users.lines.join() === all.lines.join();
+    return mergeUsers(onDisk, world.written) === onDisk && world.node(actor).users.lines.join() === all.lines.join();
   });
 }
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
-import { hashOf } from '../../src/acl/passwords.ts';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { hashPassword } from '../../src/acl/passwords.ts';
 import { decodeUsersFile, readUsersFile, writeUsersFile } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
 import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
@@ -24,7 +24,7 @@ class Directory {
       write: (stored) =>
         this.isFull ? Promise.reject(new DiskError('full', 'users', 'no room')) : writeUsersFile(this.disk, stored),
       aclFile,
-      requirepass: password === undefined ? undefined : hashOf(Buffer.from(password)),
+      requirepass: password === undefined ? undefined : hashPassword(Buffer.from(password)),
     });
     await users.persist();
     return users;

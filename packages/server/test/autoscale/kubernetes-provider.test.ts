@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
-import type { ProvidedNode } from '@torc/node/autoscale/provider';
+import type { ManagedNode } from '@torc/node/autoscale/provider';
 import { KubernetesProvider, type KubernetesSettings } from '../../src/autoscale/kubernetes-provider.ts';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { ScaleServer } from './scale-server.ts';
@@ -16,7 +16,7 @@ const { pem } = await authority.node('api');
 const tokenFile = join(authority.folder, 'token');
 after(() => authority[Symbol.dispose]());
 
-function pod(number: number): ProvidedNode {
+function pod(number: number): ManagedNode {
   return { name: `torc-${number}`, number };
 }
 

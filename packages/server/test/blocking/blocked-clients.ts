@@ -1,14 +1,14 @@
 /** Clients that block, on a standalone node or on a ring. */
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { say } from '@torc/testkit/clients/user-talk';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { until } from '@torc/testkit/until';
 import type { RespServer } from '../../src/resp/resp-server.ts';
-import { LedRing } from '../support/led-ring.ts';
-import { LoneNode } from '../support/lone-node.ts';
+import { InProcessRing } from '../support/in-process-ring.ts';
+import { StandaloneNode } from '../support/standalone-node.ts';
 
-export type Layout = 'standalone' | 'ring';
+export type Deployment = 'standalone' | 'ring';
 
-export interface Blocked {
+export interface BlockedCommand {
   readonly client: RawClient;
   readonly id: string;
   /** The reply of the blocking command. */
@@ -31,10 +31,11 @@ export class BlockedClients implements AsyncDisposable {
     this.#owned = owned;
   }
 
-  static async start(layout: Layout): Promise<BlockedClients> {
+  static async start(layout: Deployment): Promise<BlockedClients> {
     const owned = new AsyncDisposableStack();
-    const nodes = layout === 'ring' ? owned.use(await LedRing.start()).nodes : [owned.use(await LoneNode.start())];
-    const [first, last] = [nodes[0], nodes.at(-1)] as [LoneNode, LoneNode];
+    const nodes =
+      layout === 'ring' ? owned.use(await InProcessRing.start()).nodes : [owned.use(await StandaloneNode.start())];
+    const [first, last] = [nodes[0], nodes.at(-1)] as [StandaloneNode, StandaloneNode];
     const near = owned.use(await RawClient.connect(first.port));
     return new BlockedClients(first.server, near, owned.use(await RawClient.connect(last.port)), owned);
   }
@@ -44,10 +45,10 @@ export class BlockedClients implements AsyncDisposable {
   }
 
   /** Sends a command on a new connection, and returns once it is blocked. */
-  async block(command: string): Promise<Blocked> {
+  async block(command: string): Promise<BlockedCommand> {
     const client = await this.connect();
-    const id = await say(client, 'CLIENT ID');
-    const reply = say(client, command).catch(() => 'closed');
+    const id = await sendCommandLine(client, 'CLIENT ID');
+    const reply = sendCommandLine(client, command).catch(() => 'closed');
     await until(command, 5000, () => this.server.info.client(Number(id))?.session.blocked?.hasWaited || undefined);
     return { client, id, reply };
   }

@@ -1,8 +1,8 @@
 /** The behaviour of blocking commands that is the same on a standalone node and on a ring. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { say, textOf } from '@torc/testkit/clients/user-talk';
-import { BlockedClients, type Layout } from './blocked-clients.ts';
+import { sendCommandLine, textOf } from '@torc/testkit/clients/acl-client';
+import { BlockedClients, type Deployment } from './blocked-clients.ts';
 
 type Scenario = (clients: BlockedClients) => Promise<void>;
 
@@ -15,19 +15,19 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     const first = await clients.block('BLPOP order 0');
     const second = await clients.block('BRPOP order 0');
     const third = await clients.block('BLMPOP 0 1 order LEFT COUNT 5');
-    await say(clients.far, 'RPUSH order a b');
+    await sendCommandLine(clients.far, 'RPUSH order a b');
     assert.deepEqual([await first.reply, await second.reply, third.client.pending], ['order a', 'order b', 1]);
-    await say(clients.far, 'RPUSH order c d');
+    await sendCommandLine(clients.far, 'RPUSH order c d');
     assert.equal(await third.reply, 'order c d');
   },
 
   async 'keys in several slots are tried in order, and a push to any of them wakes the client'(clients) {
     await replies(clients, 'RPUSH k3 x', 'RPUSH k2 y');
-    assert.equal(await say(clients.near, 'BLPOP k1 k2 k3 0'), 'k2 y');
-    assert.equal(await say(clients.near, 'BLMPOP 0 3 k1 k2 k3 RIGHT'), 'k3 x');
+    assert.equal(await sendCommandLine(clients.near, 'BLPOP k1 k2 k3 0'), 'k2 y');
+    assert.equal(await sendCommandLine(clients.near, 'BLMPOP 0 3 k1 k2 k3 RIGHT'), 'k3 x');
     for (const key of ['k1', 'k2', 'k3']) {
       const { reply } = await clients.block('BLPOP k1 k2 k3 k2 0');
-      await say(clients.far, `RPUSH ${key} z`);
+      await sendCommandLine(clients.far, `RPUSH ${key} z`);
       assert.equal(await reply, `${key} z`);
     }
   },
@@ -62,21 +62,24 @@ const WAKING: Readonly<Record<string, Scenario>> = {
   async 'a sorted set wakes the clients that wait for a sorted set'(clients) {
     const list = await clients.block('BLPOP scores 0');
     const sorted = await clients.block('BZPOPMIN scores other 0');
-    await say(clients.far, 'ZADD scores 1 a');
+    await sendCommandLine(clients.far, 'ZADD scores 1 a');
     assert.equal(await sorted.reply, 'scores a 1');
-    await say(clients.far, 'RPUSH scores b');
+    await sendCommandLine(clients.far, 'RPUSH scores b');
     assert.equal(await list.reply, 'scores b');
   },
 
   async 'XREAD resolves $ once, wakes every reader, and reads streams in several slots'(clients) {
     await replies(clients, 'XADD s1 1 f old', 'XADD s2 1 f old');
-    assert.equal(await say(clients.near, 'XREAD BLOCK 0 STREAMS s1 s0 s2 0 0 0'), 's1 1-0 f old s2 1-0 f old');
+    assert.equal(
+      await sendCommandLine(clients.near, 'XREAD BLOCK 0 STREAMS s1 s0 s2 0 0 0'),
+      's1 1-0 f old s2 1-0 f old',
+    );
     const one = await clients.block('XREAD BLOCK 0 STREAMS s2 $');
     const two = await clients.block('XREAD BLOCK 0 STREAMS s1 s2 $ $');
     const later = await clients.block('XREAD BLOCK 0 STREAMS s2 2');
-    await say(clients.far, 'XADD s2 2 f new');
+    await sendCommandLine(clients.far, 'XADD s2 2 f new');
     assert.deepEqual([await one.reply, await two.reply], ['s2 2-0 f new', 's2 2-0 f new']);
-    await say(clients.far, 'XADD s2 3 f last');
+    await sendCommandLine(clients.far, 'XADD s2 3 f last');
     assert.equal(await later.reply, 's2 3-0 f last');
   },
 
@@ -84,12 +87,12 @@ const WAKING: Readonly<Record<string, Scenario>> = {
     await replies(clients, 'XGROUP CREATE jobs g $ MKSTREAM', 'XGROUP CREATE jobs h $');
     const first = await clients.block('XREADGROUP GROUP g c1 BLOCK 0 STREAMS jobs >');
     const second = await clients.block('XREADGROUP GROUP g c2 BLOCK 0 STREAMS jobs >');
-    await say(clients.far, 'XADD jobs 1 f v');
+    await sendCommandLine(clients.far, 'XADD jobs 1 f v');
     assert.equal(await first.reply, 'jobs 1-0 f v');
     await replies(clients, 'XGROUP DESTROY jobs g', 'XGROUP SETID jobs h $');
     assert.match(await second.reply, /^-NOGROUP/);
     const third = await clients.block('XREADGROUP GROUP h c BLOCK 0 STREAMS jobs >');
-    await say(clients.far, 'DEL jobs');
+    await sendCommandLine(clients.far, 'DEL jobs');
     assert.match(await third.reply, /^-UNBLOCKED/);
   },
 };
@@ -97,7 +100,9 @@ const WAKING: Readonly<Record<string, Scenario>> = {
 const CONNECTIONS: Readonly<Record<string, Scenario>> = {
   async 'replies before a blocked command are sent, and the commands after it wait'(clients) {
     const client = await clients.connect();
-    const [set, popped, incremented] = ['SET n 1', 'BLPOP piped 0', 'INCR n'].map((one) => say(client, one));
+    const [set, popped, incremented] = ['SET n 1', 'BLPOP piped 0', 'INCR n'].map((one) =>
+      sendCommandLine(client, one),
+    );
     assert.equal(await set, 'OK');
     await clients.untilBlocked(1);
     assert.deepEqual(await replies(clients, 'GET n', 'RPUSH piped a'), ['1', '1']);
@@ -105,9 +110,9 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
   },
 
   async 'a timeout returns null, and the wait is not in the slow log'({ near }) {
-    await say(near, 'CONFIG SET slowlog-log-slower-than 100000');
-    assert.equal(await say(near, 'BLMOVE {t}a {t}b LEFT LEFT 0.11'), 'null');
-    assert.doesNotMatch(await say(near, 'SLOWLOG GET'), /BLMOVE \{t\}/);
+    await sendCommandLine(near, 'CONFIG SET slowlog-log-slower-than 100000');
+    assert.equal(await sendCommandLine(near, 'BLMOVE {t}a {t}b LEFT LEFT 0.11'), 'null');
+    assert.doesNotMatch(await sendCommandLine(near, 'SLOWLOG GET'), /BLMOVE \{t\}/);
   },
 
   async 'nothing blocks inside MULTI or a script'(clients) {
@@ -120,13 +125,13 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
     const { near } = clients;
     const one = await clients.block('BLPOP unblocked 0');
     const two = await clients.block('BLPOP unblocked 0');
-    assert.match(await say(near, `CLIENT LIST ID ${one.id}`), / flags=b .* cmd=blpop /);
-    assert.match(await say(near, 'INFO clients'), /^blocked_clients:2\r$/m);
-    assert.equal(await say(near, `CLIENT UNBLOCK ${one.id}`), '1');
-    assert.equal(await say(near, `CLIENT UNBLOCK ${two.id} ERROR`), '1');
+    assert.match(await sendCommandLine(near, `CLIENT LIST ID ${one.id}`), / flags=b .* cmd=blpop /);
+    assert.match(await sendCommandLine(near, 'INFO clients'), /^blocked_clients:2\r$/m);
+    assert.equal(await sendCommandLine(near, `CLIENT UNBLOCK ${one.id}`), '1');
+    assert.equal(await sendCommandLine(near, `CLIENT UNBLOCK ${two.id} ERROR`), '1');
     assert.deepEqual([await one.reply, await two.reply], ['null', '-UNBLOCKED client unblocked via CLIENT UNBLOCK']);
-    assert.equal(await say(near, `CLIENT UNBLOCK ${one.id}`), '0');
-    assert.match(await say(near, 'INFO clients'), /^blocked_clients:0\r$/m);
+    assert.equal(await sendCommandLine(near, `CLIENT UNBLOCK ${one.id}`), '0');
+    assert.match(await sendCommandLine(near, 'INFO clients'), /^blocked_clients:0\r$/m);
   },
 
   async 'a closed connection pops nothing, and its later commands do not run'(clients) {
@@ -136,7 +141,7 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
       client.socket[how]();
       await clients.untilBlocked(0);
       assert.deepEqual(await replies(clients, `RPUSH ${how} a`, `LLEN ${how}`), ['1', '1']);
-      assert.equal(await say(clients.near, `LLEN ${how}`), '1');
+      assert.equal(await sendCommandLine(clients.near, `LLEN ${how}`), '1');
     }
   },
 
@@ -154,7 +159,7 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
 };
 
 /** The scenarios share their nodes, and the last one stops a server. */
-export function testBlocking(layout: Layout): void {
+export function testBlocking(layout: Deployment): void {
   let clients: BlockedClients;
   before(async () => {
     clients = await BlockedClients.start(layout);

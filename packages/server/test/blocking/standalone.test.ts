@@ -1,7 +1,7 @@
 /** Blocking commands on a standalone node. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { say, textOf } from '@torc/testkit/clients/user-talk';
+import { sendCommandLine, textOf } from '@torc/testkit/clients/acl-client';
 import { BlockedClients } from './blocked-clients.ts';
 import { testBlocking } from './scenarios.ts';
 
@@ -10,7 +10,7 @@ describe('blocking commands', () => testBlocking('standalone'));
 test("a blocked client is served before the pusher's next command, in the same log batch as the push", async () => {
   await using clients = await BlockedClients.start('standalone');
   const { engine } = clients.server.node;
-  await say(clients.near, 'SET warm up');
+  await sendCommandLine(clients.near, 'SET warm up');
   const { reply } = await clients.block('BLPOP list 0');
   const batch = engine.openBatch;
   assert.deepEqual((await clients.near.sendMany('RPUSH list a\r\nLPOP list\r\n', 2)).map(textOf), ['1', 'null']);

@@ -5,18 +5,18 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { Line } from '../differential/pair.ts';
+import { RespConnection } from '../differential/pair.ts';
 import { line } from '../differential/reply-tree.ts';
-import { installed } from './installed.ts';
+import { installPrograms } from './installed.ts';
 
 const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
 const FLAGS = ['--cluster-enabled', 'no'];
-const go = installed('go');
+const go = installPrograms('go');
 
 const QUERIES = [
   ...['SLOTS', 'SHARDS', 'NODES', 'INFO', 'MYID', 'KEYSLOT a', 'COUNTKEYSINSLOT 1', 'GETKEYSINSLOT 1 1', 'KEYSLOT'].map(
@@ -38,7 +38,7 @@ function torc(port: number, ...args: readonly string[]): Promise<string> {
 
 /** The replies to `QUERIES` in both protocols, and the modes in HELLO and INFO. */
 async function selfDescription(port: number): Promise<unknown> {
-  const connection = await Line.open(port);
+  const connection = await RespConnection.open(port);
   const ask = async (...commands: readonly string[]): Promise<string[]> =>
     (await connection.send(commands.map((command) => command.split(' ')))).map(line);
   const resp2 = await ask(...QUERIES);
@@ -48,7 +48,7 @@ async function selfDescription(port: number): Promise<unknown> {
   return { resp2, modes, resp3 };
 }
 
-describe('--cluster-enabled no', { skip: torcOnly }, () => {
+describe('--cluster-enabled no', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   let standalone: TorcProcess;
   before(async () => {

@@ -5,21 +5,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { type Cell, cellText, type Event, EVENTS, runMatrix, VERDICTS } from './cluster-matrix.ts';
-import { ClusterProbe, type Library, missingOf } from './cluster-probe.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { type MatrixCell, cellText, type ClusterEvent, CLUSTER_EVENTS, runMatrix, VERDICTS } from './cluster-matrix.ts';
+import { ClusterProbe, type Library, skipReasonFor } from './cluster-probe.ts';
 import { startRedis, startTorc } from './clusters.ts';
 
 const isWhole = process.argv.includes('--whole');
-const events: readonly Event[] = isWhole ? EVENTS : ['join', 'leave', 'killOne'];
+const events: readonly ClusterEvent[] = isWhole ? CLUSTER_EVENTS : ['join', 'leave', 'killOne'];
 const current: readonly Library[] = ['ioredis', 'node-redis', 'redis-py', ...(isWhole ? (['go-redis'] as const) : [])];
-const skip = torcOnly || missingOf(current);
+const skip = skipUnlessTorc || skipReasonFor(current);
 
 /**
  * The baseline that Redis Cluster achieves: a client created after the event works at once, and an existing client
  * recovers after some errors.
  */
-function yardstick({ event, client }: Cell): Cell['verdict'] {
+function yardstick({ event, client }: MatrixCell): MatrixCell['verdict'] {
   return event === 'none' || client === 'new' ? 'unaffected' : 'recovers';
 }
 
@@ -27,17 +27,19 @@ function yardstick({ event, client }: Cell): Cell['verdict'] {
  * The worst verdict that Torc may get. A ring forwards commands, so only a node that stops can make one fail. A node
  * that leaves gracefully redirects node-redis in time.
  */
-function promised(cell: Cell): Cell['verdict'] {
+function promised(cell: MatrixCell): MatrixCell['verdict'] {
   const { event, library } = cell;
   const isNoticed = event.startsWith('kill') || (event === 'leave' && !library.startsWith('node-redis'));
   return isNoticed ? yardstick(cell) : 'unaffected';
 }
 
-function worseThan(worst: (cell: Cell) => Cell['verdict'], cells: readonly Cell[]): string[] {
+function worseThan(worst: (cell: MatrixCell) => MatrixCell['verdict'], cells: readonly MatrixCell[]): string[] {
   return cells.filter((cell) => VERDICTS.indexOf(cell.verdict) > VERDICTS.indexOf(worst(cell))).map(cellText);
 }
 
-test('cluster clients recover on a ring as on Redis Cluster, and fare better while no node crashes', { skip }, async (t) => {
+test('cluster clients recover on a ring as on Redis Cluster, and fare better while no node crashes', {
+  skip,
+}, async (t) => {
   await using ring = await startTorc();
   const cells = await runMatrix(ring, events, [...current, 'node-redis 5']);
   for (const cell of cells) if (cell.verdict !== 'unaffected') t.diagnostic(cellText(cell));
@@ -45,7 +47,9 @@ test('cluster clients recover on a ring as on Redis Cluster, and fare better whi
 });
 
 if (isWhole) {
-  test('cluster clients on a real Redis Cluster meet the baseline that the ring is held to', { skip: skip || redisServerMissing }, async (t) => {
+  test('cluster clients on a real Redis Cluster meet the baseline that the ring is held to', {
+    skip: skip || redisServerMissing,
+  }, async (t) => {
     await using cluster = await startRedis();
     const cells = await runMatrix(cluster, events, current);
     for (const cell of cells) if (cell.verdict !== 'unaffected') t.diagnostic(cellText(cell));

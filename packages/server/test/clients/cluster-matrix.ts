@@ -12,14 +12,14 @@ import type { Cluster } from './clusters.ts';
 const RECOVERY_MS = 75_000;
 const ROUND_INTERVAL_MS = 250;
 
-export const EVENTS = ['none', 'join', 'quiesce', 'leave', 'killOne', 'killMajority'] as const;
-export type Event = (typeof EVENTS)[number];
+export const CLUSTER_EVENTS = ['none', 'join', 'quiesce', 'leave', 'killOne', 'killMajority'] as const;
+export type ClusterEvent = (typeof CLUSTER_EVENTS)[number];
 
 /** From best to worst: no command failed; commands failed, and then a whole round passed; no round passed in time. */
 export const VERDICTS = ['unaffected', 'recovers', 'stuck'] as const;
 
-export interface Cell {
-  readonly event: Event;
+export interface MatrixCell {
+  readonly event: ClusterEvent;
   readonly library: Library;
   readonly client: 'busy' | 'idle' | 'new';
   readonly verdict: (typeof VERDICTS)[number];
@@ -32,13 +32,13 @@ export interface Cell {
  */
 export async function runMatrix(
   cluster: Cluster,
-  events: readonly Event[],
+  events: readonly ClusterEvent[],
   libraries: readonly Library[],
-): Promise<Cell[]> {
+): Promise<MatrixCell[]> {
   using stack = new DisposableStack();
   const probes = libraries.map((library) => stack.use(new ClusterProbe(library)));
   const port = String(cluster.seedPort);
-  const cells: Cell[] = [];
+  const cells: MatrixCell[] = [];
   for (const event of events) {
     const happen = event === 'none' ? () => Promise.resolve() : cluster[event]?.bind(cluster);
     if (happen === undefined) continue;
@@ -53,7 +53,7 @@ export async function runMatrix(
   return cells;
 }
 
-export function cellText({ event, library, client, verdict, firstError }: Cell): string {
+export function cellText({ event, library, client, verdict, firstError }: MatrixCell): string {
   return `${event}, ${library}, ${client} client: ${verdict}${firstError === undefined ? '' : ` (${firstError})`}`;
 }
 
@@ -64,15 +64,20 @@ async function prepare(probe: ClusterProbe, port: string): Promise<void> {
   }
 }
 
-async function observe(probe: ClusterProbe, port: string, event: Event, happened: Promise<void>): Promise<Cell[]> {
-  const isJudged = (client: Cell['client']): boolean => !isBeyondHelp(event, probe.library, client);
+async function observe(
+  probe: ClusterProbe,
+  port: string,
+  event: ClusterEvent,
+  happened: Promise<void>,
+): Promise<MatrixCell[]> {
+  const isJudged = (client: MatrixCell['client']): boolean => !isBeyondHelp(event, probe.library, client);
   const isOver = happened.then(() => true);
   let busyError: string | undefined;
   do {
     const outcome = isJudged('busy') ? await probe.round('busy') : 'ok';
     if (outcome !== 'ok') busyError ??= outcome;
   } while (!(await Promise.race([isOver, sleep(ROUND_INTERVAL_MS, false)])));
-  const cells: Cell[] = [];
+  const cells: MatrixCell[] = [];
   // The idle client goes first, before its library can notice anything by itself.
   for (const client of ['idle', 'busy', 'new'] as const) {
     if (client === 'new') assert.equal(await probe.ask('open', client, port), 'ok', probe.library);
@@ -88,16 +93,16 @@ async function observe(probe: ClusterProbe, port: string, event: Event, happened
  * Whether the client cannot be expected to recover. node-redis 5 reloads the slot map only after MOVED, so it never
  * recovers from a node that stopped without sending one.
  */
-function isBeyondHelp(event: Event, library: Library, client: Cell['client']): boolean {
+function isBeyondHelp(event: ClusterEvent, library: Library, client: MatrixCell['client']): boolean {
   if (library !== 'node-redis 5' || client === 'new') return false;
   return event === 'killOne' || event === 'killMajority' || (event === 'leave' && client === 'idle');
 }
 
 async function judge(
   probe: ClusterProbe,
-  client: Cell['client'],
+  client: MatrixCell['client'],
   earlierError?: string,
-): Promise<Pick<Cell, 'verdict' | 'firstError'>> {
+): Promise<Pick<MatrixCell, 'verdict' | 'firstError'>> {
   const endMs = performance.now() + RECOVERY_MS;
   let firstError = earlierError;
   let outcome = await probe.round(client);

@@ -11,11 +11,11 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { installed, type Installed } from './installed.ts';
+import { installPrograms, type InstalledPrograms } from './installed.ts';
 
 const PROGRAMS = {
-  ioredis: () => ({ ...installed('node'), argv: [process.execPath, 'cluster-probe.mjs', 'ioredis'] }),
-  'node-redis': () => ({ ...installed('node'), argv: [process.execPath, 'cluster-probe.mjs', 'node-redis'] }),
+  ioredis: () => ({ ...installPrograms('node'), argv: [process.execPath, 'cluster-probe.mjs', 'ioredis'] }),
+  'node-redis': () => ({ ...installPrograms('node'), argv: [process.execPath, 'cluster-probe.mjs', 'node-redis'] }),
   // Running in the source directory imports the repository's own node-redis, which reloads the slot map only after
   // MOVED.
   'node-redis 5': () => ({
@@ -23,14 +23,14 @@ const PROGRAMS = {
     missing: false,
     argv: [process.execPath, 'cluster-probe.mjs', 'node-redis'],
   }),
-  'redis-py': () => ({ ...installed('python'), argv: ['venv/bin/python', 'cluster-probe.py'] }),
-  'go-redis': () => ({ ...installed('go-cluster'), argv: ['./probe'] }),
-} as const satisfies Record<string, () => Installed & { readonly argv: readonly string[] }>;
+  'redis-py': () => ({ ...installPrograms('python'), argv: ['venv/bin/python', 'cluster-probe.py'] }),
+  'go-redis': () => ({ ...installPrograms('go-cluster'), argv: ['./probe'] }),
+} as const satisfies Record<string, () => InstalledPrograms & { readonly argv: readonly string[] }>;
 
 export type Library = keyof typeof PROGRAMS;
 
 /** Installs the libraries. Returns a reason to skip the test if one of them cannot run here, or false. */
-export function missingOf(libraries: readonly Library[]): string | false {
+export function skipReasonFor(libraries: readonly Library[]): string | false {
   return libraries.map((library) => PROGRAMS[library]().missing).find(Boolean) ?? false;
 }
 

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import type { ChangeStatus } from '../../src/status.ts';
 import { RedisProcess } from '@torc/testkit/processes/redis-process';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply, textOf } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { KEY_TAGS } from './cluster-probe.ts';
 
@@ -58,10 +58,10 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
   return {
     seedPort,
     async join() {
-      const own = ['--port', String(await freeRow(1)), '--node', 'n4'];
+      const own = ['--port', String(await freePortRange(1)), '--node', 'n4'];
       fourth = await TorcProcess.start(...own, '--join', `127.0.0.1:${seedPort}`, ...flags);
       await changesEnded();
-      await level([...ring.nodes, fourth]);
+      await waitUntilCaughtUp([...ring.nodes, fourth]);
     },
     async quiesce() {
       await ask(seedPort, 'TORC.QUIESCE', 'n2', 3_600_000);
@@ -77,11 +77,11 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
     },
     async killOne() {
       await ring.node(3).kill();
-      await ring.failedOver();
+      await ring.waitForFailover();
     },
     async killMajority() {
       await ring.node(2).kill();
-      await ring.sees(1, 1);
+      await ring.waitForNodesUp(1, 1);
     },
     async [Symbol.asyncDispose]() {
       await Promise.all([ring[Symbol.asyncDispose](), fourth?.remove()]);

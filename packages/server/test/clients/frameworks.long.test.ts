@@ -8,18 +8,18 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { type Installed, installed, JAVA_ARGUMENTS } from './installed.ts';
+import { type InstalledPrograms, installPrograms, JAVA_ARGUMENTS } from './installed.ts';
 
-const [node, python, java] = [installed('node'), installed('python'), installed('java')];
+const [node, python, java] = [installPrograms('node'), installPrograms('python'), installPrograms('java')];
 const hasLaravel = spawnSync('php', ['-r', 'new Redis(); require "Illuminate/Queue/autoload.php";']).status === 0;
-const php: Installed = {
+const php: InstalledPrograms = {
   folder: fileURLToPath(new URL('php', import.meta.url)),
   missing: !hasLaravel && 'needs PHP and Laravel (Debian: php-cli, php-redis, php-illuminate-{events,queue,redis})',
 };
 
-const PROGRAMS: readonly (readonly [name: string, Installed, file: string, ...args: string[]])[] = [
+const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, file: string, ...args: string[]])[] = [
   ['Bull', node, process.execPath, 'bull.mjs'],
   ['Dramatiq', python, 'venv/bin/python', 'dramatiq-jobs.py'],
   ['Django Channels', python, 'venv/bin/python', 'django-channels.py'],
@@ -28,7 +28,7 @@ const PROGRAMS: readonly (readonly [name: string, Installed, file: string, ...ar
   ['Spring Session', java, 'java', ...JAVA_ARGUMENTS, 'Sessions'],
 ];
 
-describe('frameworks on an unsharded database 0', { skip: torcOnly }, () => {
+describe('frameworks on an unsharded database 0', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--unsharded', '0-15');

@@ -29,13 +29,13 @@ const LANGUAGES = {
 /** The arguments of `java` before the name of a class. */
 export const JAVA_ARGUMENTS: readonly string[] = ['-XX:TieredStopAtLevel=1', '-cp', '.:lib/*'];
 
-export interface Installed {
+export interface InstalledPrograms {
   readonly folder: string;
   /** The reason why the programs cannot run here, or false. Suitable for a test's `skip` option. */
   readonly missing: string | false;
 }
 
-export function installed(language: keyof typeof LANGUAGES): Installed {
+export function installPrograms(language: keyof typeof LANGUAGES): InstalledPrograms {
   const source = fileURLToPath(new URL(language, import.meta.url));
   const folder = fileURLToPath(new URL(`../../../../build/clients-${language}`, import.meta.url));
   const hash = createHash('sha256');

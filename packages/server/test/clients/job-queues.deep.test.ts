@@ -10,7 +10,10 @@ const KILLS = 3;
 const RQ_WITHOUT_FORKS = { ...RQ, worker: `${RQ.worker} --worker-class rq.worker.SimpleWorker` };
 
 for (const queue of [BULLMQ, BULLMQ_SHARDED, CELERY, RQ_WITHOUT_FORKS, SIDEKIQ]) {
-  test(`${queue.name} completes every acknowledged job while leaders are killed`, { skip, timeout: 1_200_000 }, async (context) => {
+  test(`${queue.name} completes every acknowledged job while leaders are killed`, {
+    skip,
+    timeout: 1_200_000,
+  }, async (context) => {
     await using ring = await startRing();
     using run = new QueueRun(queue, ring.node(1).port);
     for (let kill = 0; kill < KILLS; kill += 1) {

@@ -12,14 +12,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { installed } from './installed.ts';
+import { installPrograms } from './installed.ts';
 
-export const [node, python] = [installed('node'), installed('python')];
+export const [node, python] = [installPrograms('node'), installPrograms('python')];
 const noSidekiq = spawnSync('sidekiq', ['--version']).status !== 0 && 'needs Sidekiq (Debian: ruby-sidekiq)';
-export const skip = torcOnly || node.missing || python.missing || noSidekiq;
+export const skip = skipUnlessTorc || node.missing || python.missing || noSidekiq;
 
 export interface JobQueue {
   readonly name: string;
@@ -157,7 +157,7 @@ export async function killLeader(ring: TorcRing, { db }: JobQueue): Promise<void
     return at > 0 ? at + 1 : undefined;
   });
   await ring.node(victim).kill();
-  await ring.failedOver();
+  await ring.waitForFailover();
   await ring.node(victim).restart();
 }
 

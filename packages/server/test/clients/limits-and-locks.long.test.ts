@@ -7,13 +7,13 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
-import { installed } from './installed.ts';
+import { installPrograms } from './installed.ts';
 
-const [node, python] = [installed('node'), installed('python')];
-const options = { skip: torcOnly || node.missing || python.missing, timeout: 300_000 };
+const [node, python] = [installPrograms('node'), installPrograms('python')];
+const options = { skip: skipUnlessTorc || node.missing || python.missing, timeout: 300_000 };
 
 const PROGRAMS = [
   { file: process.execPath, script: 'limits-and-locks.mjs', cwd: node.folder },
@@ -43,7 +43,7 @@ test('rate limits and locks hold on a standalone node', options, async () => {
 
 test('rate limits and locks hold on a ring whose leader is killed', options, async () => {
   await using ring = await TorcRing.start(3, undefined, '--unsharded', '1-15');
-  await ring.balanced();
+  await ring.waitUntilBalanced();
   // Kill the leader of database 1, which django-redis uses. It also leads a third of database 0.
   const statuses = await Promise.all(ring.nodes.map(statusOf));
   const leader = statuses[0]?.ring?.classes.find(({ name }) => name === 'unsharded')?.leaders?.[1];
@@ -51,6 +51,6 @@ test('rate limits and locks hold on a ring whose leader is killed', options, asy
   const ports = ring.ports.filter((port) => port !== victim.port);
   await runPrograms(ports, async () => {
     await victim.kill();
-    await ring.failedOver();
+    await ring.waitForFailover();
   });
 });

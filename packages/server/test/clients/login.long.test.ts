@@ -9,13 +9,13 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
-import { installed } from './installed.ts';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { installPrograms } from './installed.ts';
 
 const LIMIT_MS = 120_000;
 const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
@@ -23,7 +23,7 @@ const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/m
 /** An ACL file that follows `docs/operating/security.md`. */
 const USERS = 'user default off\nuser admin on >admin ~* +@all\nuser app on >secret ~app:* +@all -@dangerous +info\n';
 
-const [node, python, go] = [installed('node'), installed('python'), installed('go')];
+const [node, python, go] = [installPrograms('node'), installPrograms('python'), installPrograms('go')];
 
 async function outputOf(file: string, args: readonly string[], options: object): Promise<string> {
   const { stdout } = await promisify(execFile)(file, args, { ...options, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
@@ -39,7 +39,7 @@ async function startNodes(count: number, aclFile: string, authority?: TestAuthor
     const ring = count === 1 ? [] : ['--bootstrap', '--node', name, '--peers', peers];
     const tls = authority === undefined ? [] : ['--tls-port', String(ports[at]), ...(await authority.node(name)).flags];
     const one = await TorcProcess.start('--port', String(ports[at]), '--aclfile', aclFile, ...ring, ...tls);
-    if (count > 1) await joined(one);
+    if (count > 1) await waitUntilJoined(one);
     return one;
   });
   return Promise.all(started);
@@ -52,7 +52,7 @@ for (const [mode, isTls] of [
   ['cluster', true],
 ] as const) {
   describe(`${mode === 'single' ? 'a standalone node' : 'a ring in cluster mode'}, ${isTls ? 'TLS' : 'no TLS'}`, {
-    skip: torcOnly,
+    skip: skipUnlessTorc,
   }, () => {
     const files = new SecretFiles();
     let authority: TestAuthority;

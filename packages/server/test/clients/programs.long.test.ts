@@ -6,16 +6,16 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until, untilNumber } from '@torc/testkit/until';
-import { installed, type Installed } from './installed.ts';
+import { installPrograms, type InstalledPrograms } from './installed.ts';
 import { TESTED_PROGRAMS } from './tested-programs.ts';
 
 const LIMIT_MS = 120_000;
 
-async function outputOf({ folder }: Installed, file: string, program: string, ring: TorcRing): Promise<string> {
+async function outputOf({ folder }: InstalledPrograms, file: string, program: string, ring: TorcRing): Promise<string> {
   const args = [program, ...ring.ports.map(String)];
   const { stdout } = await promisify(execFile)(file, args, { cwd: folder, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
   return stdout.trim();
@@ -26,8 +26,8 @@ async function empty(ring: TorcRing): Promise<void> {
   await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK' || undefined);
 }
 
-describe('programs with client libraries on a ring of three', { skip: torcOnly }, () => {
-  const [node, python, go] = [installed('node'), installed('python'), installed('go')];
+describe('programs with client libraries on a ring of three', { skip: skipUnlessTorc }, () => {
+  const [node, python, go] = [installPrograms('node'), installPrograms('python'), installPrograms('go')];
   let ring: TorcRing;
   before(async () => {
     ring = await TorcRing.start(3);

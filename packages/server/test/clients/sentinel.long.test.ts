@@ -10,11 +10,11 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { type Installed, installed, JAVA_ARGUMENTS } from './installed.ts';
+import { type InstalledPrograms, installPrograms, JAVA_ARGUMENTS } from './installed.ts';
 
 const LIMIT_MS = 120_000;
 const PAUSE_MS = 3000;
@@ -23,9 +23,14 @@ const LIBRARY_DELAYS_MS: Readonly<Record<string, number>> = { 'Lettuce with repl
 /** A busy machine can prolong any pause, so each library gets this many attempts to stay within `PAUSE_MS`. */
 const MAX_KILLS = 5;
 
-const [node, python, go, java] = [installed('node'), installed('python'), installed('go'), installed('java')];
+const [node, python, go, java] = [
+  installPrograms('node'),
+  installPrograms('python'),
+  installPrograms('go'),
+  installPrograms('java'),
+];
 
-const PROGRAMS: readonly (readonly [name: string, Installed, ...argv: string[]])[] = [
+const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, ...argv: string[]])[] = [
   ['redis-py', python, 'venv/bin/python', 'sentinel-probe.py'],
   ['ioredis', node, process.execPath, 'sentinel-probe.mjs', 'ioredis'],
   ['node-redis', node, process.execPath, 'sentinel-probe.mjs', 'node-redis'],
@@ -76,13 +81,13 @@ function masterOf(ring: TorcRing): Promise<TorcProcess> {
   });
 }
 
-const skip = torcOnly || node.missing || python.missing || go.missing || java.missing;
+const skip = skipUnlessTorc || node.missing || python.missing || go.missing || java.missing;
 
 test('Sentinel clients resume within 3 s after the master is killed', { skip, timeout: 600_000 }, async (context) => {
   await using ring = await TorcRing.start(3, undefined, '--unsharded', '0-15');
   let slow = PROGRAMS;
   for (let kills = 0; kills < MAX_KILLS && slow.length > 0; kills += 1) {
-    await ring.balanced();
+    await ring.waitUntilBalanced();
     const master = await masterOf(ring);
     // The master comes first, so that the clients also lose the Sentinel that they use.
     const ports = [master.port, ...ring.ports.filter((port) => port !== master.port)];

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { installed } from './installed.ts';
+import { installPrograms } from './installed.ts';
 
-const { folder, missing } = installed('node');
-const options = { skip: torcOnly || missing, timeout: 180_000 };
+const { folder, missing } = installPrograms('node');
+const options = { skip: skipUnlessTorc || missing, timeout: 180_000 };
 
 interface Sites extends Disposable {
   check(what: 'lossless' | 'recovered'): Promise<void>;
@@ -47,7 +47,7 @@ test(
     using sites = startSites(ring.ports.slice(0, 2));
     await sites.check('lossless');
     await ring.node(3).kill();
-    await ring.failedOver();
+    await ring.waitForFailover();
     await sites.check('lossless');
     await ring.node(2).kill();
     await ring.node(2).restart();

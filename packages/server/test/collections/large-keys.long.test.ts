@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { say } from '@torc/testkit/clients/user-talk';
-import { LedRing } from '../support/led-ring.ts';
-import { LoneNode } from '../support/lone-node.ts';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
+import { InProcessRing } from '../support/in-process-ring.ts';
+import { StandaloneNode } from '../support/standalone-node.ts';
 
 const COUNT = 10_000;
 const ELEMENTS = Array.from({ length: COUNT }, (_, n) => `${n}`.padEnd(200, '.'));
@@ -14,17 +14,17 @@ async function fill(client: RawClient, key: string): Promise<void> {
 }
 
 async function assertWhole(client: RawClient, key: string): Promise<void> {
-  assert.ok((await say(client, `LRANGE ${key} 0 -1`)) === ELEMENTS.join(' '), `${key} differs`);
+  assert.ok((await sendCommandLine(client, `LRANGE ${key} 0 -1`)) === ELEMENTS.join(' '), `${key} differs`);
 }
 
 describe('large collections', () => {
   test('COPY, RENAME, MOVE and SWAPDB keep the elements and the expiry', async () => {
-    await using node = await LoneNode.start();
+    await using node = await StandaloneNode.start();
     using client = await RawClient.connect(node.port);
     await fill(client, '{a}1');
-    await say(client, 'EXPIREAT {a}1 4102444800');
+    await sendCommandLine(client, 'EXPIREAT {a}1 4102444800');
     const lookupsBefore = node.server.node.pageLookups;
-    assert.equal(await say(client, 'RENAME {a}1 {a}2'), 'OK');
+    assert.equal(await sendCommandLine(client, 'RENAME {a}1 {a}2'), 'OK');
     assert.ok(node.server.node.pageLookups - lookupsBefore < 10, 'a rename within a slot copies no page');
     await node.evict();
     for (const [command, reply] of [
@@ -37,65 +37,65 @@ describe('large collections', () => {
       ['SCAN 0 COUNT 100 TYPE string', '0 '],
       ['EXPIRETIME c', '4102444800'],
     ] as const) {
-      assert.equal(await say(client, command), reply, command);
+      assert.equal(await sendCommandLine(client, command), reply, command);
     }
     await assertWhole(client, 'c');
-    const bytes = Number(await say(client, 'MEMORY USAGE c'));
+    const bytes = Number(await sendCommandLine(client, 'MEMORY USAGE c'));
     assert.ok(bytes > COUNT * 200 && bytes < COUNT * 250, `${bytes} bytes`);
   });
 
   test('during a long command, other keys are served, and writes to its key wait', async () => {
-    await using node = await LoneNode.start();
+    await using node = await StandaloneNode.start();
     using client = await RawClient.connect(node.port);
     using other = await RawClient.connect(node.port);
     using scripter = await RawClient.connect(node.port);
     await fill(client, 'list');
     const { holds } = node.server.node;
-    const copied = say(client, 'COPY list copy');
+    const copied = sendCommandLine(client, 'COPY list copy');
     while (holds.all.length === 0) await new Promise(setImmediate);
-    const popped = say(scripter, "EVAL return(redis.call('LPOP','list')) 0");
-    assert.equal(await say(other, 'SET other 1'), 'OK');
-    assert.equal(await say(other, 'RPUSH list last').then(() => holds.all.length), 0);
+    const popped = sendCommandLine(scripter, "EVAL return(redis.call('LPOP','list')) 0");
+    assert.equal(await sendCommandLine(other, 'SET other 1'), 'OK');
+    assert.equal(await sendCommandLine(other, 'RPUSH list last').then(() => holds.all.length), 0);
     assert.deepEqual([await copied, await popped], ['1', ELEMENTS[0]]);
     await assertWhole(client, 'copy');
   });
 
   test('overlapping long reads do not starve a write', async () => {
-    await using node = await LoneNode.start();
+    await using node = await StandaloneNode.start();
     using first = await RawClient.connect(node.port);
     using writer = await RawClient.connect(node.port);
     using second = await RawClient.connect(node.port);
     const { holds } = node.server.node;
-    await say(first, 'SADD set old');
-    const before = say(first, 'SRANDMEMBER set -100000');
+    await sendCommandLine(first, 'SADD set old');
+    const before = sendCommandLine(first, 'SRANDMEMBER set -100000');
     while (holds.all.length === 0) await new Promise(setImmediate);
-    const added = say(writer, 'SADD set new');
+    const added = sendCommandLine(writer, 'SADD set new');
     while (holds.all[0]?.isAwaited === false) await new Promise(setImmediate);
-    const after = await say(second, 'SRANDMEMBER set -70000');
+    const after = await sendCommandLine(second, 'SRANDMEMBER set -70000');
     assert.deepEqual([(await before).includes('new'), await added, after.includes('new')], [false, '1', true]);
   });
 
   test('a command that fails in a transaction leaves no part of its changes', async () => {
-    await using node = await LoneNode.start();
+    await using node = await StandaloneNode.start();
     using client = await RawClient.connect(node.port);
-    await say(client, 'MULTI');
+    await sendCommandLine(client, 'MULTI');
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(0, 100));
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(0, 100), 'x'.repeat(1024 * 1024 + 1));
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(100));
-    assert.match(await say(client, 'EXEC'), /^100 -ERR value too long.* 10000$/);
+    assert.match(await sendCommandLine(client, 'EXEC'), /^100 -ERR value too long.* 10000$/);
     await assertWhole(client, 'list');
   });
 
   test('on a ring, long commands run at the leader, and SCAN filters by type', async () => {
-    await using ring = await LedRing.start();
+    await using ring = await InProcessRing.start();
     using client = await RawClient.connect(ring.port);
     for (const tag of ['{a}', '{b}', '{c}']) {
       await fill(client, `${tag}list`);
-      assert.equal(await say(client, `COPY ${tag}list ${tag}copy`), '1');
+      assert.equal(await sendCommandLine(client, `COPY ${tag}list ${tag}copy`), '1');
       await assertWhole(client, `${tag}copy`);
-      await say(client, `SET ${tag}list string`);
+      await sendCommandLine(client, `SET ${tag}list string`);
     }
-    const lists = (await say(client, 'SCAN 0 COUNT 1000 TYPE list')).split(' ').sort();
+    const lists = (await sendCommandLine(client, 'SCAN 0 COUNT 1000 TYPE list')).split(' ').sort();
     assert.deepEqual(lists, ['0', '{a}copy', '{b}copy', '{c}copy']);
   });
 });

@@ -2,28 +2,28 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { say } from '@torc/testkit/clients/user-talk';
-import { LedRing } from '../support/led-ring.ts';
-import { LoneNode } from '../support/lone-node.ts';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
+import { InProcessRing } from '../support/in-process-ring.ts';
+import { StandaloneNode } from '../support/standalone-node.ts';
 
 test('a stored result of a few large elements may exceed the size limit of one log entry', async () => {
-  await using ring = await LedRing.start();
+  await using ring = await InProcessRing.start();
   using client = await RawClient.connect(ring.port);
   for (let n = 0; n < 24; n += 1) await client.command('SADD', '{a}set', `${n}`.padEnd(1_000_000, '.'));
-  assert.equal(await say(client, 'COPY {a}set {a}result'), '1');
-  assert.equal(await say(client, 'SUNIONSTORE {a}result {a}set'), '24');
+  assert.equal(await sendCommandLine(client, 'COPY {a}set {a}result'), '1');
+  assert.equal(await sendCommandLine(client, 'SUNIONSTORE {a}result {a}set'), '24');
 });
 
 test('the memory of a union is bounded, however often its members change', async () => {
-  await using node = await LoneNode.start();
+  await using node = await StandaloneNode.start();
   using client = await RawClient.connect(node.port);
   await client.command('ZADD', 'z', '1', 'member'.padEnd(1900, '.'));
   const union = (count: number): string => `ZUNIONSTORE sum ${count}${' z'.repeat(count)}`;
-  assert.match(await say(client, union(16_385)), /at most 16384 keys/);
-  assert.equal(await say(client, union(16_384)), '1');
-  await say(client, 'MULTI');
-  await say(client, union(16_384));
-  await say(client, union(16_384));
-  await say(client, union(16_384));
-  assert.match(await say(client, 'EXEC'), /^1 1 -ERR a command or transaction may change at most/);
+  assert.match(await sendCommandLine(client, union(16_385)), /at most 16384 keys/);
+  assert.equal(await sendCommandLine(client, union(16_384)), '1');
+  await sendCommandLine(client, 'MULTI');
+  await sendCommandLine(client, union(16_384));
+  await sendCommandLine(client, union(16_384));
+  await sendCommandLine(client, union(16_384));
+  assert.match(await sendCommandLine(client, 'EXEC'), /^1 1 -ERR a command or transaction may change at most/);
 });

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { say } from '@torc/testkit/clients/user-talk';
-import { LoneNode } from '../support/lone-node.ts';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
+import { StandaloneNode } from '../support/standalone-node.ts';
 
 const LENGTH = 20_000;
 const elementOf = (n: number): string => `${n}`.padEnd(100, '.');
 
-async function costOf({ server: { node } }: LoneNode, work: () => Promise<unknown>): Promise<[number, number]> {
+async function costOf({ server: { node } }: StandaloneNode, work: () => Promise<unknown>): Promise<[number, number]> {
   const [lookups, records] = [node.pageLookups, node.engine.publishedRecords];
   await work();
   return [node.pageLookups - lookups, node.engine.publishedRecords - records];
@@ -22,7 +22,7 @@ async function fill(client: RawClient): Promise<void> {
 }
 
 test('list pushes and pops cost no more after the elements have been replaced twice', async () => {
-  await using node = await LoneNode.start();
+  await using node = await StandaloneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
   const cycles = 4000;
@@ -34,7 +34,7 @@ test('list pushes and pops cost no more after the elements have been replaced tw
 });
 
 test('a change in the middle of a list writes one tree path, and LINDEX reads one', async () => {
-  await using node = await LoneNode.start();
+  await using node = await StandaloneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
   for (const [command, reply, maxLookups, maxRecords] of [
@@ -43,17 +43,19 @@ test('a change in the middle of a list writes one tree path, and LINDEX reads on
     [`LINSERT list BEFORE ${elementOf(10_000)} y`, '20001', LENGTH / 4, 6],
     ['LREM list 0 y', '1', LENGTH / 2, 6],
   ] as const) {
-    const [lookups, records] = await costOf(node, async () => assert.equal(await say(client, command), reply));
+    const [lookups, records] = await costOf(node, async () =>
+      assert.equal(await sendCommandLine(client, command), reply),
+    );
     assert.ok(lookups <= maxLookups && records <= maxRecords, `${command}: ${lookups} lookups, ${records} records`);
   }
 });
 
 test('LTRIM detaches the removed pages without visiting them', async () => {
-  await using node = await LoneNode.start();
+  await using node = await StandaloneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
   await node.server.node.collector.close();
-  const [lookups, records] = await costOf(node, () => say(client, 'LTRIM list 5000 5001'));
-  assert.equal(await say(client, 'LRANGE list 0 -1'), `${elementOf(5000)} ${elementOf(5001)}`);
+  const [lookups, records] = await costOf(node, () => sendCommandLine(client, 'LTRIM list 5000 5001'));
+  assert.equal(await sendCommandLine(client, 'LRANGE list 0 -1'), `${elementOf(5000)} ${elementOf(5001)}`);
   assert.ok(lookups < LENGTH / 20 && records < 20, `${lookups} lookups, ${records} records`);
 });

@@ -1,23 +1,23 @@
 /** Compares with redis-server the cases of sorted sets, geo and HyperLogLogs that random commands do not reach. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { Pair, type Sent } from '../differential/pair.ts';
-import { Seeded } from '../differential/random.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { ConnectionPair, type CommandToSend } from '../differential/pair.ts';
+import { SeededRandom } from '../differential/random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { line, type ReplyTree } from '../differential/reply-tree.ts';
-import { LoneNode } from '../support/lone-node.ts';
+import { StandaloneNode } from '../support/standalone-node.ts';
 
-let pair: Pair;
+let pair: ConnectionPair;
 /** Further connections to the same servers. */
-let waiter: Pair;
+let waiter: ConnectionPair;
 
 const bytesOf = ({ text = '' }: ReplyTree): Buffer => Buffer.from(text, 'latin1');
 const textsOf = ({ parts }: ReplyTree): string[] => parts.map(({ text = '' }) => text);
 const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
 
 /** Sends commands to both servers, and requires equal replies. A string is split into words. */
-async function same(...commands: (string | Sent)[]): Promise<void> {
+async function same(...commands: (string | CommandToSend)[]): Promise<void> {
   const sent = commands.map((command) => (typeof command === 'string' ? command.split(' ') : command));
   for (const [at, { torc, redis }] of (await pair.send(sent)).entries()) {
     const shown = `${sent[at]?.join(' ').slice(0, 100)}: ${line(torc).slice(0, 200)}, not ${line(redis).slice(0, 200)}`;
@@ -36,8 +36,12 @@ async function scores(): Promise<void> {
 }
 
 async function largeSets(): Promise<void> {
-  const random = new Seeded(1);
-  const add = (key: string): Sent => ['ZADD', key, ...times(5000, (n) => [`${random.int(900)}`, `m${n}`]).flat()];
+  const random = new SeededRandom(1);
+  const add = (key: string): CommandToSend => [
+    'ZADD',
+    key,
+    ...times(5000, (n) => [`${random.int(900)}`, `m${n}`]).flat(),
+  ];
   await same(add('a'), add('b'), 'ZREMRANGEBYSCORE a 100 (700', 'ZPOPMAX b 2000');
   // The removed members may still be in the index.
   await same(['ZMSCORE', 'a', ...times(5000, (n) => `m${n}`)], ['ZREM', 'b', ...times(500, (n) => `m${n}`)]);
@@ -72,7 +76,7 @@ async function blockedPops(): Promise<void> {
 }
 
 async function edgesOfTheMap(): Promise<void> {
-  const random = new Seeded(2);
+  const random = new SeededRandom(2);
   const near = (max: number): string => `${random.pick([max, -max]) * (1 - random.int(1000) ** 2 / 2e6)}`;
   const edges = ['180 0 east', '-180 1 west', '2 85.05112878 north', '3 -85.05112878 south', '180 85.05112878 corner'];
   await same(
@@ -134,12 +138,12 @@ async function heldResults(): Promise<void> {
   assert.equal(exists, ':"0"');
 }
 
-describe('sorted sets, geo and HyperLogLogs', { skip: torcOnly || redisServerMissing }, () => {
+describe('sorted sets, geo and HyperLogLogs', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const servers = new AsyncDisposableStack();
   before(async () => {
-    const [node, redis] = [servers.use(await LoneNode.start()), servers.use(await RedisProcess.start())];
-    pair = servers.use(await Pair.open(node.port, redis.port, 2));
-    waiter = servers.use(await Pair.open(node.port, redis.port, 3));
+    const [node, redis] = [servers.use(await StandaloneNode.start()), servers.use(await RedisProcess.start())];
+    pair = servers.use(await ConnectionPair.open(node.port, redis.port, 2));
+    waiter = servers.use(await ConnectionPair.open(node.port, redis.port, 3));
   });
   beforeEach(() => same('FLUSHALL'));
   after(() => servers.disposeAsync());

@@ -5,9 +5,9 @@
  */
 import type { Command } from '@torc/commands/command';
 import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
-import { makeSuiteCommand } from './collections/suite-command.ts';
+import { randomSuiteCommand } from './collections/suite-command.ts';
 import { suiteOf } from './collections/suites.ts';
-import type { Seeded } from './random.ts';
+import type { SeededRandom } from './random.ts';
 
 export const KEYS = ['a', 'b', 'c', '{t}1', '{t}2', '', 'k\0\r\n\xff', 'n', '__proto__'];
 
@@ -73,9 +73,9 @@ const PAYLOAD = Buffer.from('000568656c6c6f0a006372df766534200a', 'hex').toStrin
 const COMPARISONS = / \| IFD?(EQ|NE) [a-z-]+/g;
 
 /** Generates a random command, including its name, for this entry of the command table. */
-export function makeCommand(row: Command, random: Seeded): Buffer[] {
+export function randomCommand(row: Command, random: SeededRandom): Buffer[] {
   const suite = suiteOf(row.name);
-  if (suite !== undefined) return makeSuiteCommand(row, suite, random).map((arg) => Buffer.from(arg, 'latin1'));
+  if (suite !== undefined) return randomSuiteCommand(row, suite, random).map((arg) => Buffer.from(arg, 'latin1'));
   const words = row.name.split('|');
   const args = words.map((word) => inSomeCase(word, random));
   for (const argument of parseSyntax(row.syntax.replaceAll(COMPARISONS, '')))
@@ -88,7 +88,7 @@ export function makeCommand(row: Command, random: Seeded): Buffer[] {
   return args.map((arg) => Buffer.from(arg, 'latin1'));
 }
 
-function valuesOf(argument: SyntaxArgument, row: Command, random: Seeded): string[] {
+function valuesOf(argument: SyntaxArgument, row: Command, random: SeededRandom): string[] {
   if (argument.isOptional && random.chance(55)) return [];
   const times = argument.isMultiple ? 1 + random.int(3) : 1;
   const values: string[] = [];
@@ -99,7 +99,7 @@ function valuesOf(argument: SyntaxArgument, row: Command, random: Seeded): strin
   return values;
 }
 
-function oneValue(argument: SyntaxArgument, row: Command, random: Seeded): string[] {
+function oneValue(argument: SyntaxArgument, row: Command, random: SeededRandom): string[] {
   const { type } = argument;
   const parts = argument.arguments;
   if (type === 'pure-token') return [];
@@ -108,7 +108,7 @@ function oneValue(argument: SyntaxArgument, row: Command, random: Seeded): strin
   return [plainValue(argument, row, random)];
 }
 
-function plainValue({ name, type }: SyntaxArgument, row: Command, random: Seeded): string {
+function plainValue({ name, type }: SyntaxArgument, row: Command, random: SeededRandom): string {
   if (type === 'key') return random.pick(KEYS);
   if (type === 'pattern') return random.pick(PATTERNS);
   if (name === 'encoding') return random.pick(ENCODINGS);
@@ -132,7 +132,7 @@ function plainValue({ name, type }: SyntaxArgument, row: Command, random: Seeded
   return text(random);
 }
 
-function text(random: Seeded): string {
+function text(random: SeededRandom): string {
   const kind = random.int(10);
   if (kind < 3) return random.pick(NUMBERS);
   if (kind < 4) return random.pick(EXTREMES);
@@ -145,7 +145,7 @@ function text(random: Seeded): string {
  * Returns an expiry time that is far in the future, in the past, or invalid. SET never gets a valid past time, because
  * Redis would notice only later that the key has expired.
  */
-function moment(inMs: boolean, row: Command, random: Seeded): string {
+function moment(inMs: boolean, row: Command, random: SeededRandom): string {
   const ahead = ['4102444800', '4102444801', '5000000000'];
   // Redis accepts 2^63 - 1 as milliseconds, but Torc rejects it as too far ahead. A script tests that difference.
   const wrong = ['0', '-1', 'x', inMs ? '9223372036854775808' : '9223372036854775807'];
@@ -154,7 +154,7 @@ function moment(inMs: boolean, row: Command, random: Seeded): string {
   return random.pick(ahead) + (inMs ? '123' : '');
 }
 
-function inSomeCase(word: string, random: Seeded): string {
+function inSomeCase(word: string, random: SeededRandom): string {
   const kind = random.int(3);
   if (kind === 0) return word.toLowerCase();
   return kind === 1 ? word.toUpperCase() : word.charAt(0).toUpperCase() + word.slice(1).toLowerCase();

@@ -4,16 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { LedTalk } from '../support/led-talk.ts';
-import { Pair, type PairOfReplies, type Sent } from './pair.ts';
-import { Seeded } from './random.ts';
-import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { MemberWithClient } from '../support/member-with-client.ts';
+import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
+import { SeededRandom } from './random.ts';
+import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 
-const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
-const VALKEY = newerServer('valkey-server', '9.1', 'TORC_VALKEY_9');
+const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
+const VALKEY = findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9');
 
 /** The digest of the value `old`. */
 const DIGEST = '0f3ca07a8cc8bf40';
@@ -95,12 +95,12 @@ const VALID_CALLS = [
   'MSETEX 2 {t}a 1 {t}b 2 XX',
 ];
 
-function words(command: string): Sent {
+function words(command: string): CommandToSend {
   return command.split(' ');
 }
 
 /** Sends the commands, and returns a description of each reply that differs. */
-async function differences(pair: Pair, commands: readonly string[]): Promise<string[]> {
+async function differences(pair: ConnectionPair, commands: readonly string[]): Promise<string[]> {
   const replies = await pair.send(commands.map(words));
   return replies.flatMap(({ torc, redis }, at) =>
     line(torc) === line(redis) ? [] : [`${commands[at]}: Torc ${line(torc)}, reference ${line(redis)}`],
@@ -108,7 +108,7 @@ async function differences(pair: Pair, commands: readonly string[]): Promise<str
 }
 
 /** Runs a call in every state, and returns the differences. */
-async function compareCall(pair: Pair, call: string, isInMulti: boolean): Promise<string[]> {
+async function compareCall(pair: ConnectionPair, call: string, isInMulti: boolean): Promise<string[]> {
   const run = isInMulti ? ['MULTI', call, 'EXEC'] : [call];
   const found = await differences(
     pair,
@@ -118,29 +118,29 @@ async function compareCall(pair: Pair, call: string, isInMulti: boolean): Promis
 }
 
 for (const { server, commands, calls } of SUITES) {
-  describe(`the conditional commands of ${server.name}`, { skip: torcOnly || server.missing }, () => {
+  describe(`the conditional commands of ${server.name}`, { skip: skipUnlessTorc || server.missing }, () => {
     let torc: TorcProcess;
-    let ring: LedTalk;
+    let ring: MemberWithClient;
     let reference: RedisProcess;
     before(async () => {
       [torc, ring, reference] = await Promise.all([
         TorcProcess.start(),
-        LedTalk.begin(),
+        MemberWithClient.begin(),
         RedisProcess.startProgram(server.program),
       ]);
     });
     after(() => Promise.all([torc.remove(), ring[Symbol.asyncDispose](), reference[Symbol.asyncDispose]()]));
 
     test(`${calls.length} calls give the same results on a standalone node, in RESP2`, async () => {
-      using pair = await Pair.open(torc.port, reference.port, 2);
+      using pair = await ConnectionPair.open(torc.port, reference.port, 2);
       const problems: string[] = [];
       for (const call of calls) problems.push(...(await compareCall(pair, call, false)));
       assert.deepEqual(problems, []);
     });
 
     test('a sample of the calls gives the same results on a ring, alone and in MULTI, in RESP3', async () => {
-      using pair = await Pair.open(ring.node.port, reference.port, 3);
-      const random = new Seeded(1);
+      using pair = await ConnectionPair.open(ring.node.port, reference.port, 3);
+      const random = new SeededRandom(1);
       const problems: string[] = [];
       for (let n = 0; n < 80; n += 1) {
         const name = random.pick(['set', ...commands]).toUpperCase();
@@ -151,7 +151,7 @@ for (const { server, commands, calls } of SUITES) {
     });
 
     test('COMMAND INFO gives the same descriptions', async () => {
-      using pair = await Pair.open(torc.port, reference.port, 2);
+      using pair = await ConnectionPair.open(torc.port, reference.port, 2);
       assert.deepEqual(
         await differences(
           pair,
@@ -162,7 +162,7 @@ for (const { server, commands, calls } of SUITES) {
     });
 
     test('the commands need the same key permissions', async () => {
-      using pair = await Pair.open(torc.port, reference.port, 2);
+      using pair = await ConnectionPair.open(torc.port, reference.port, 2);
       for (const keys of ['%R~*', '%W~*', '~{t}a', '~*']) {
         await pair.one('ACL', 'SETUSER', 'u', 'reset', '+@all', keys);
         const valid = VALID_CALLS.filter((call) => calls.includes(call));
@@ -175,8 +175,8 @@ for (const { server, commands, calls } of SUITES) {
 
     if (server !== REDIS) return;
     test('DIGEST agrees for random values of every length up to 300 bytes, and for longer ones', async () => {
-      using pair = await Pair.open(torc.port, reference.port, 2);
-      const random = new Seeded(2);
+      using pair = await ConnectionPair.open(torc.port, reference.port, 2);
+      const random = new SeededRandom(2);
       const lengths = [
         ...Array.from({ length: 301 }, (_, n) => n),
         1023,

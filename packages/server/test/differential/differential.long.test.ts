@@ -7,28 +7,28 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { againstRedis } from '@torc/testkit/processes/launch';
+import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { Coverage } from './coverage.ts';
-import { Line } from './pair.ts';
+import { RespConnection } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { CHANGES } from './scripts/changes.ts';
-import { CLUSTER } from './scripts/cluster.ts';
-import { CLIENTS } from './scripts/clients.ts';
-import { COMPLAINTS } from './scripts/complaints.ts';
-import { CONNECTION } from './scripts/connection.ts';
-import { DIFFERENCES } from './scripts/differences.ts';
-import { LUA_COMMANDS } from './scripts/lua-commands.ts';
-import { KEYSPACE_EVENTS, PUBSUB } from './scripts/pubsub.ts';
-import { SCANS } from './scripts/scans.ts';
-import { SCRIPT_FLAGS } from './scripts/script-flags.ts';
-import { SERVER } from './scripts/server.ts';
-import { TABLE } from './scripts/table.ts';
-import { TOOLS } from './scripts/tools.ts';
-import { TRANSACTIONS } from './scripts/transactions.ts';
-import { WHOLE_DATABASE } from './scripts/whole-database.ts';
-import { USERS } from './scripts/users.ts';
-import { runStream, STREAMED } from './stream.ts';
+import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
+import { CLUSTER_SCENARIO } from './scenarios/cluster.ts';
+import { CLIENTS_SCENARIO } from './scenarios/clients.ts';
+import { ERROR_PRECEDENCE_SCENARIO } from './scenarios/error-precedence.ts';
+import { CONNECTION_SCENARIO } from './scenarios/connection.ts';
+import { INTENDED_DIFFERENCES_SCENARIO } from './scenarios/differences.ts';
+import { LUA_COMMANDS_SCENARIO } from './scenarios/lua-commands.ts';
+import { KEYSPACE_EVENTS_SCENARIO, PUBSUB_SCENARIO } from './scenarios/pubsub.ts';
+import { SCAN_SCENARIO } from './scenarios/scans.ts';
+import { SCRIPT_FLAGS_SCENARIO } from './scenarios/script-flags.ts';
+import { SERVER_SCENARIO } from './scenarios/server.ts';
+import { COMMAND_INFO_SCENARIO } from './scenarios/command-info.ts';
+import { TOOL_COMMANDS_SCENARIO } from './scenarios/tools.ts';
+import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
+import { WHOLE_DATABASE_SCENARIO } from './scenarios/whole-database.ts';
+import { ACL_SCENARIO } from './scenarios/users.ts';
+import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
 
 const seeds = Number(process.env['TORC_DIFFERENTIAL_SEEDS'] ?? 2);
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 4000);
@@ -55,25 +55,25 @@ const ONLY_ERRORS: ReadonlySet<string> = new Set([
 
 /** The scripted comparisons. The last one checks the intended differences. */
 const SCRIPTS = [
-  CONNECTION,
-  CLIENTS,
-  TRANSACTIONS,
-  WHOLE_DATABASE,
-  SCANS,
-  COMPLAINTS,
-  CHANGES,
-  SERVER,
-  TABLE,
-  TOOLS,
-  USERS,
-  PUBSUB,
-  KEYSPACE_EVENTS,
-  LUA_COMMANDS,
-  SCRIPT_FLAGS,
-  DIFFERENCES,
+  CONNECTION_SCENARIO,
+  CLIENTS_SCENARIO,
+  TRANSACTIONS_SCENARIO,
+  WHOLE_DATABASE_SCENARIO,
+  SCAN_SCENARIO,
+  ERROR_PRECEDENCE_SCENARIO,
+  WATCHED_CHANGES_SCENARIO,
+  SERVER_SCENARIO,
+  COMMAND_INFO_SCENARIO,
+  TOOL_COMMANDS_SCENARIO,
+  ACL_SCENARIO,
+  PUBSUB_SCENARIO,
+  KEYSPACE_EVENTS_SCENARIO,
+  LUA_COMMANDS_SCENARIO,
+  SCRIPT_FLAGS_SCENARIO,
+  INTENDED_DIFFERENCES_SCENARIO,
 ];
 
-const skip = againstRedis ? 'Torc is what is compared' : redisServerMissing;
+const skip = isTestingRedis ? 'Torc is what is compared' : redisServerMissing;
 
 describe('Torc and redis-server give the same replies', { skip }, () => {
   const coverage = new Coverage();
@@ -87,7 +87,7 @@ describe('Torc and redis-server give the same replies', { skip }, () => {
       RedisProcess.start('--cluster-enabled', 'yes'),
     ]);
     // The cluster takes a moment to become healthy after it gets its slots. Other tests run in the meantime.
-    const line = await Line.open(cluster.port);
+    const line = await RespConnection.open(cluster.port);
     await line.send([['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']]);
     line.socket.destroy();
   });
@@ -98,7 +98,7 @@ describe('Torc and redis-server give the same replies', { skip }, () => {
   for (const protocol of [2, 3] as const) {
     for (const script of SCRIPTS) {
       // Neither events nor the effects of flags depend on the protocol version.
-      if ((script === KEYSPACE_EVENTS || script === SCRIPT_FLAGS) && protocol === 3) continue;
+      if ((script === KEYSPACE_EVENTS_SCENARIO || script === SCRIPT_FLAGS_SCENARIO) && protocol === 3) continue;
       test(`RESP${protocol}, ${script.name}`, async () => {
         await script.run({ torcPort: torc.port, redisPort: redis.port, protocol, coverage });
       });
@@ -106,24 +106,24 @@ describe('Torc and redis-server give the same replies', { skip }, () => {
 
     for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
       test(`RESP${protocol}, ${commands} random commands, seed ${seed}`, async () => {
-        const lines = [await Line.open(torc.port), await Line.open(redis.port)];
+        const lines = [await RespConnection.open(torc.port), await RespConnection.open(redis.port)];
         for (const one of lines) {
           await one.send([['FLUSHALL']]);
           one.socket.destroy();
         }
-        const between = { torcPorts: [torc.port], redisPort: redis.port, rows: STREAMED };
-        const problems = await runStream({ ...between, seed, commands, protocol, coverage, goesOn: false });
+        const between = { torcPorts: [torc.port], redisPort: redis.port, rows: RANDOM_RUN_COMMANDS };
+        const problems = await compareRandomCommands({ ...between, seed, commands, protocol, coverage, goesOn: false });
         assert.deepEqual(problems, [], `TORC_SEED=${seed} repeats it\n${problems.join('\n')}`);
       });
     }
 
-    test(`RESP${protocol}, ${CLUSTER.name}`, async () => {
-      const line = await Line.open(cluster.port);
+    test(`RESP${protocol}, ${CLUSTER_SCENARIO.name}`, async () => {
+      const line = await RespConnection.open(cluster.port);
       while (!(await line.send([['CLUSTER', 'INFO']]))[0]?.text?.includes('cluster_state:ok')) {
         await new Promise((resolve) => void setTimeout(resolve, 50));
       }
       line.socket.destroy();
-      await CLUSTER.run({ torcPort: torc.port, redisPort: cluster.port, protocol, coverage });
+      await CLUSTER_SCENARIO.run({ torcPort: torc.port, redisPort: cluster.port, protocol, coverage });
     });
   }
 

@@ -2,28 +2,34 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { Crc64 } from '@torc/rdb/encodings/crc64';
-import { contentsOf, FAR_AHEAD_MS, run, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import {
+  readDatabaseContents,
+  FAR_FUTURE_MS,
+  runCommand,
+  writeEveryType,
+  writeFieldExpiries,
+} from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { LoneNode } from '../support/lone-node.ts';
-import { Seeded } from './random.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { StandaloneNode } from '../support/standalone-node.ts';
+import { SeededRandom } from './random.ts';
 
-const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 const SOURCES = [
-  { ...newerServer('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
+  { ...findReferenceServer('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
   { ...REDIS_8, hasFieldExpiries: true },
-  { ...newerServer('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
+  { ...findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
 ];
 
 /** Copies the keys that match, and asserts that they are equal afterwards. */
 async function assertCopies(from: RawClient, to: RawClient, pattern = /^/): Promise<void> {
-  const contents = new Map([...(await contentsOf(from))].filter(([key]) => pattern.test(key)));
+  const contents = new Map([...(await readDatabaseContents(from))].filter(([key]) => pattern.test(key)));
   for (const [key, { expiresAtMs = 0 }] of contents) {
-    await run(to, 'RESTORE', key, expiresAtMs, (await run(from, 'DUMP', key)) as Buffer, 'ABSTTL');
+    await runCommand(to, 'RESTORE', key, expiresAtMs, (await runCommand(from, 'DUMP', key)) as Buffer, 'ABSTTL');
   }
-  assert.deepEqual(await contentsOf(to), contents);
+  assert.deepEqual(await readDatabaseContents(to), contents);
 }
 
 /** Adds the version 12 and a valid checksum. */
@@ -33,14 +39,14 @@ function sealed(value: string | Uint8Array): Buffer {
   return Buffer.concat([body, new Crc64().update(body).digest()]);
 }
 
-describe('DUMP and RESTORE', { skip: torcOnly }, () => {
-  let node: LoneNode;
+describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
+  let node: StandaloneNode;
   let torc: RawClient;
   before(async () => {
-    node = await LoneNode.start();
+    node = await StandaloneNode.start();
     torc = await RawClient.connect(node.port);
   });
-  beforeEach(() => Promise.all([run(torc, 'SELECT', 0), run(torc, 'FLUSHALL')]));
+  beforeEach(() => Promise.all([runCommand(torc, 'SELECT', 0), runCommand(torc, 'FLUSHALL')]));
   after(async () => {
     torc[Symbol.dispose]();
     await node[Symbol.asyncDispose]();
@@ -56,7 +62,7 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
     using client = await RawClient.connect(redis.port);
     await writeEveryType(client);
     await assertCopies(client, torc);
-    await run(client, 'FLUSHALL');
+    await runCommand(client, 'FLUSHALL');
     await assertCopies(torc, client);
   });
 
@@ -68,38 +74,47 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
       if (hasFieldExpiries) await writeFieldExpiries(client);
       await assertCopies(client, torc);
       if (program !== REDIS_8.program) return;
-      await run(client, 'FLUSHALL');
+      await runCommand(client, 'FLUSHALL');
       await assertCopies(torc, client, /^(hash|set|zset|list):/);
     });
   }
 
   test('a large hash whose fields all expire is restored in slices, and expires with its last field', async () => {
     const fields = Array.from({ length: 5000 }, (_, at) => `field ${at}`);
-    await run(torc, 'HSETEX', 'h', 'PXAT', FAR_AHEAD_MS, 'FIELDS', 5000, ...fields.flatMap((f) => [f, f.repeat(30)]));
-    await run(torc, 'SET', 'copy', 'old');
-    await run(torc, 'RESTORE', 'copy', 0, (await run(torc, 'DUMP', 'h')) as Buffer, 'REPLACE');
-    const contents = await contentsOf(torc);
+    await runCommand(
+      torc,
+      'HSETEX',
+      'h',
+      'PXAT',
+      FAR_FUTURE_MS,
+      'FIELDS',
+      5000,
+      ...fields.flatMap((f) => [f, f.repeat(30)]),
+    );
+    await runCommand(torc, 'SET', 'copy', 'old');
+    await runCommand(torc, 'RESTORE', 'copy', 0, (await runCommand(torc, 'DUMP', 'h')) as Buffer, 'REPLACE');
+    const contents = await readDatabaseContents(torc);
     assert.deepEqual(contents.get('copy'), contents.get('h'));
     for (const key of ['h', 'copy']) {
-      const [[, , recordExpiresAtMs]] = (await run(torc, 'TORC.SIBLINGS', key)) as [number[]];
-      assert.equal(recordExpiresAtMs, FAR_AHEAD_MS);
+      const [[, , recordExpiresAtMs]] = (await runCommand(torc, 'TORC.SIBLINGS', key)) as [number[]];
+      assert.equal(recordExpiresAtMs, FAR_FUTURE_MS);
     }
   });
 
   test('expired keys and fields are not restored', async () => {
     const expiredField = '01 0161 0131';
-    await run(torc, 'MSET', 'a', 1, 'b', 2);
-    await run(torc, 'RESTORE', 'a', 1, sealed('00 0178'), 'REPLACE', 'ABSTTL');
-    await run(torc, 'RESTORE', 'b', 0, sealed(`18 e803000000000000 01 ${expiredField}`), 'REPLACE');
-    await run(torc, 'RESTORE', 'c', 1_000_000, sealed(`18 e803000000000000 02 ${expiredField} 00 0162 0132`));
-    assert.equal(await run(torc, 'EXISTS', 'a', 'b'), 0);
-    assert.deepEqual(await run(torc, 'HGETALL', 'c'), [Buffer.from('b'), Buffer.from('2')]);
-    const leftMs = (await run(torc, 'PTTL', 'c')) as number;
+    await runCommand(torc, 'MSET', 'a', 1, 'b', 2);
+    await runCommand(torc, 'RESTORE', 'a', 1, sealed('00 0178'), 'REPLACE', 'ABSTTL');
+    await runCommand(torc, 'RESTORE', 'b', 0, sealed(`18 e803000000000000 01 ${expiredField}`), 'REPLACE');
+    await runCommand(torc, 'RESTORE', 'c', 1_000_000, sealed(`18 e803000000000000 02 ${expiredField} 00 0162 0132`));
+    assert.equal(await runCommand(torc, 'EXISTS', 'a', 'b'), 0);
+    assert.deepEqual(await runCommand(torc, 'HGETALL', 'c'), [Buffer.from('b'), Buffer.from('2')]);
+    const leftMs = (await runCommand(torc, 'PTTL', 'c')) as number;
     assert.ok(leftMs > 0 && leftMs <= 1_000_000);
   });
 
   test('a rejected payload leaves the old value, also in a transaction', async () => {
-    await run(torc, 'SET', 'k', 'old');
+    await runCommand(torc, 'SET', 'k', 'old');
     const longElement = Buffer.concat([Buffer.from('010201618000100001', 'hex'), Buffer.alloc(0x100001)]);
     for (const [value, message] of [
       ['02 02 0161 0161', /Bad data format/],
@@ -113,33 +128,33 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
     ] as const) {
       const words = ['RESTORE', 'k', '0', sealed(value), 'REPLACE'];
       assert.match(await errorOf(...words), message);
-      await run(torc, 'MULTI');
-      await run(torc, ...words);
-      assert.match(((await run(torc, 'EXEC')) as ErrorReply[])[0]?.message ?? '', message);
-      assert.deepEqual(await run(torc, 'GET', 'k'), Buffer.from('old'));
+      await runCommand(torc, 'MULTI');
+      await runCommand(torc, ...words);
+      assert.match(((await runCommand(torc, 'EXEC')) as ErrorReply[])[0]?.message ?? '', message);
+      assert.deepEqual(await runCommand(torc, 'GET', 'k'), Buffer.from('old'));
     }
   });
 
   test('a damaged payload with a valid checksum is rejected, or gives a key that can be dumped again', async () => {
-    const random = new Seeded(37);
+    const random = new SeededRandom(37);
     for (const line of [
       'XADD s 1-1 a 1',
       'XADD s 2-1 b 2',
       'XGROUP CREATE s g 0',
       'XREADGROUP GROUP g c STREAMS s >',
-      `HSETEX h PXAT ${FAR_AHEAD_MS} FIELDS 2 a 1 b 2`,
+      `HSETEX h PXAT ${FAR_FUTURE_MS} FIELDS 2 a 1 b 2`,
       'ZADD z 1 a 2 b',
     ]) {
-      await run(torc, ...line.split(' '));
+      await runCommand(torc, ...line.split(' '));
     }
-    const payloads = (await Promise.all(['s', 's', 'h', 'z'].map((key) => run(torc, 'DUMP', key)))) as Buffer[];
+    const payloads = (await Promise.all(['s', 's', 'h', 'z'].map((key) => runCommand(torc, 'DUMP', key)))) as Buffer[];
     const outcomes = await Promise.all(
       Array.from({ length: 2000 }, async (_, at) => {
         const value = Buffer.from(random.pick(payloads).subarray(0, -10));
         value[random.int(value.length)] = random.int(256);
         const error = await errorOf('RESTORE', `damaged ${at}`, '0', sealed(value));
-        const payload = await run(torc, 'DUMP', `damaged ${at}`);
-        if (payload !== null) await run(torc, 'RESTORE', `again ${at}`, 0, payload as Buffer);
+        const payload = await runCommand(torc, 'DUMP', `damaged ${at}`);
+        if (payload !== null) await runCommand(torc, 'RESTORE', `again ${at}`, 0, payload as Buffer);
         assert.ok(error === 'no error' || payload === null);
         return error;
       }),
@@ -148,10 +163,10 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
   });
 
   test('TORC.SCAN rejects a cursor with which SCAN would repeat keys', async () => {
-    await run(torc, 'SELECT', 1);
-    await run(torc, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`{tag}${at}`, 'v']).flat());
+    await runCommand(torc, 'SELECT', 1);
+    await runCommand(torc, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`{tag}${at}`, 'v']).flat());
     const page = async (name: string, cursor: number, count: number): Promise<[number, number]> => {
-      const [next, keys] = (await run(torc, name, cursor, 'COUNT', count)) as [Buffer, Buffer[]];
+      const [next, keys] = (await runCommand(torc, name, cursor, 'COUNT', count)) as [Buffer, Buffer[]];
       return [Number(next), keys.length];
     };
     const [cursor, firstCount] = await page('TORC.SCAN', 0, 300);
@@ -163,22 +178,22 @@ describe('DUMP and RESTORE', { skip: torcOnly }, () => {
 
   test('TORC.DUMP returns the payload in parts, until the key changes', async () => {
     await writeEveryType(torc);
-    await run(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
+    await runCommand(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
     for (const key of ['stream:large', 'list:large', 'hash:large', 'string:47']) {
       const parts: Buffer[] = [];
       for (let cursor = '0'; parts.length === 0 || cursor !== '0'; ) {
-        const [next, bytes] = (await run(torc, 'TORC.DUMP', key, cursor)) as [Buffer, Buffer];
+        const [next, bytes] = (await runCommand(torc, 'TORC.DUMP', key, cursor)) as [Buffer, Buffer];
         parts.push(bytes);
         cursor = String(next);
       }
-      assert.deepEqual(Buffer.concat(parts), ((await run(torc, 'DUMP', key)) as Buffer).subarray(0, -10));
+      assert.deepEqual(Buffer.concat(parts), ((await runCommand(torc, 'DUMP', key)) as Buffer).subarray(0, -10));
     }
-    await run(torc, 'RPUSH', 'long', 'a', 'x'.repeat(300_000));
-    assert.equal(((await run(torc, 'TORC.DUMP', 'long', 0)) as Buffer[])[1]?.toString('hex'), '01020161');
-    const [cursor] = (await run(torc, 'TORC.DUMP', 'stream:large', 0)) as [Buffer];
-    assert.notEqual(await run(torc, 'TORC.DUMP', 'stream:large', cursor), null);
-    await run(torc, 'XACK', 'stream:large', 'workers', '71000-1');
-    assert.equal(await run(torc, 'TORC.DUMP', 'stream:large', cursor), null);
+    await runCommand(torc, 'RPUSH', 'long', 'a', 'x'.repeat(300_000));
+    assert.equal(((await runCommand(torc, 'TORC.DUMP', 'long', 0)) as Buffer[])[1]?.toString('hex'), '01020161');
+    const [cursor] = (await runCommand(torc, 'TORC.DUMP', 'stream:large', 0)) as [Buffer];
+    assert.notEqual(await runCommand(torc, 'TORC.DUMP', 'stream:large', cursor), null);
+    await runCommand(torc, 'XACK', 'stream:large', 'workers', '71000-1');
+    assert.equal(await runCommand(torc, 'TORC.DUMP', 'stream:large', cursor), null);
     assert.equal(await errorOf('TORC.DUMP', 'k', 'x'), 'ERR invalid cursor');
   });
 });

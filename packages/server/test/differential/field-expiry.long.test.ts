@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { LedTalk } from '../support/led-talk.ts';
-import { LoneNode } from '../support/lone-node.ts';
-import { type Line, Pair } from './pair.ts';
-import { Seeded } from './random.ts';
-import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { MemberWithClient } from '../support/member-with-client.ts';
+import { StandaloneNode } from '../support/standalone-node.ts';
+import { type RespConnection, ConnectionPair } from './pair.ts';
+import { SeededRandom } from './random.ts';
+import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 
-const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 const KEYS = ['{t}a', '{t}b'];
 const FIELDS = ['a', 'b', 'fields', 'ex', 'long'.repeat(20)];
@@ -22,13 +22,13 @@ const INVALID = ['-1', 'x', '70368744177664', '9223372036854775807'];
 const STRAY_WORDS = ['NX', 'GT', 'FNX', 'FIELDS', 'PERSIST', 'KEEPTTL', 'EX', '0', '-1'];
 
 /** Relative times give each server a different expiry, so they are only 0 or invalid here. */
-function timeFor(unit: string, random: Seeded): string {
+function timeFor(unit: string, random: SeededRandom): string {
   if (random.chance(5)) return random.pick(INVALID);
   if (!/at$/i.test(unit) || random.chance(10)) return '0';
   return /^h?p/i.test(unit) ? String(4102444800000 + 500 * random.int(4)) : String(4102444800 + random.int(2));
 }
 
-function optionsFor(name: string, random: Seeded): string[][] {
+function optionsFor(name: string, random: SeededRandom): string[][] {
   const maybe = (...words: string[]): string[] => (random.chance(50) ? [random.pick(words)] : []);
   if (SETTERS.includes(name)) return [maybe('NX', 'XX', 'GT', 'LT')];
   if (!name.endsWith('etex')) return [];
@@ -37,7 +37,7 @@ function optionsFor(name: string, random: Seeded): string[][] {
   return name === 'hsetex' ? [expiry, maybe('FNX', 'FXX')] : [expiry];
 }
 
-function expiryCall(random: Seeded): string[] {
+function expiryCall(random: SeededRandom): string[] {
   const name = random.pick([...COMMANDS.filter((one) => !one.endsWith('ttl')), 'hsetex', 'hsetex', 'hpexpireat']);
   const fields = Array.from({ length: 1 + random.int(4) }, () => random.pick(FIELDS));
   const parts = optionsFor(name, random);
@@ -53,7 +53,7 @@ function expiryCall(random: Seeded): string[] {
 }
 
 /** Returns a command that must keep, clear or ignore the expiries of fields. */
-function otherCall(random: Seeded): string[] {
+function otherCall(random: SeededRandom): string[] {
   const [key, field] = [random.pick(KEYS), random.pick(FIELDS)];
   const calls = [
     ...['HSET', 'HSETNX', 'HDEL', 'HINCRBY', 'HINCRBYFLOAT'].map((name) => `${name} ${key} ${field} 1`),
@@ -72,7 +72,7 @@ const INSPECTION = KEYS.flatMap((key) => [
   `HMGET ${key} ${FIELDS.join(' ')}`,
 ]).map((command) => command.split(' '));
 
-async function assertAlike(pair: Pair, commands: readonly string[][], about = commands): Promise<void> {
+async function assertAlike(pair: ConnectionPair, commands: readonly string[][], about = commands): Promise<void> {
   for (const [at, { torc, redis }] of (await pair.send(commands)).entries()) {
     const context = about.map((words) => words.join(' ')).join('; ');
     assert.equal(
@@ -83,7 +83,7 @@ async function assertAlike(pair: Pair, commands: readonly string[][], about = co
   }
 }
 
-async function events(subscriber: Line): Promise<string[]> {
+async function events(subscriber: RespConnection): Promise<string[]> {
   const found: string[] = [];
   for (let [reply] = await subscriber.send([['PING']]); reply?.parts[0]?.text === 'pmessage'; ) {
     found.push(line(reply));
@@ -92,21 +92,21 @@ async function events(subscriber: Line): Promise<string[]> {
   return found;
 }
 
-describe('hash field expiry matches Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
-  let lone: LoneNode;
-  let ring: LedTalk;
+describe('hash field expiry matches Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => {
+  let standalone: StandaloneNode;
+  let ring: MemberWithClient;
   let redis: RedisProcess;
   before(async () => {
-    [lone, ring, redis] = await Promise.all([
-      LoneNode.start({ treeSizes: TINY_TREE_SIZES }),
-      LedTalk.begin(),
+    [standalone, ring, redis] = await Promise.all([
+      StandaloneNode.start({ treeSizes: TINY_TREE_SIZES }),
+      MemberWithClient.begin(),
       RedisProcess.startProgram(REDIS.program),
     ]);
   });
-  after(() => Promise.all([lone, ring, redis].map((server) => server[Symbol.asyncDispose]())));
+  after(() => Promise.all([standalone, ring, redis].map((server) => server[Symbol.asyncDispose]())));
 
-  async function compareCalls(pair: Pair, rounds: number, subscriber?: Pair): Promise<void> {
-    const random = new Seeded(Number(process.env['TORC_SEED'] ?? rounds));
+  async function compareCalls(pair: ConnectionPair, rounds: number, subscriber?: ConnectionPair): Promise<void> {
+    const random = new SeededRandom(Number(process.env['TORC_SEED'] ?? rounds));
     for (let round = 0; round < rounds; round += 1) {
       const calls = Array.from({ length: 4 }, () => (random.chance(70) ? expiryCall(random) : otherCall(random)));
       await assertAlike(pair, [...(round % 3 === 0 ? [['MULTI'], ...calls, ['EXEC']] : calls), ...INSPECTION], calls);
@@ -116,19 +116,19 @@ describe('hash field expiry matches Redis 8.8', { skip: torcOnly || REDIS.missin
   }
 
   test('replies and data match on a ring, in RESP3', async () => {
-    using pair = await Pair.open(ring.node.port, redis.port, 3);
+    using pair = await ConnectionPair.open(ring.node.port, redis.port, 3);
     await compareCalls(pair, 60);
   });
 
   test('replies, data and keyspace events match on a standalone node with tiny pages', async () => {
-    using pair = await Pair.open(lone.port, redis.port, 2);
-    using subscriber = await Pair.open(lone.port, redis.port, 2);
+    using pair = await ConnectionPair.open(standalone.port, redis.port, 2);
+    using subscriber = await ConnectionPair.open(standalone.port, redis.port, 2);
     await subscriber.send([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', 'Egh'], ['PSUBSCRIBE', '*']]);
     await compareCalls(pair, 600, subscriber);
   });
 
   test('relative expiry times count from the current time', async () => {
-    using pair = await Pair.open(lone.port, redis.port, 2);
+    using pair = await ConnectionPair.open(standalone.port, redis.port, 2);
     const setters = ['HEXPIRE r 100', 'HPEXPIRE r 99001', 'HGETEX r EX 70', 'HGETEX r PX 5000'];
     const calls = setters.flatMap((setter) => [`${setter} FIELDS 1 a`, 'HTTL r FIELDS 3 a b c']);
     // Time stands still in a script.
@@ -139,7 +139,7 @@ describe('hash field expiry matches Redis 8.8', { skip: torcOnly || REDIS.missin
   });
 
   test('COMMAND INFO gives the same descriptions', async () => {
-    using pair = await Pair.open(lone.port, redis.port, 2);
+    using pair = await ConnectionPair.open(standalone.port, redis.port, 2);
     const { torc, redis: theirs } = await pair.one('COMMAND', 'INFO', ...COMMANDS);
     assert.equal(line(torc), line(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));
   });

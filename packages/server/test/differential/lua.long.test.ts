@@ -7,15 +7,15 @@ import { after, before, describe, test } from 'node:test';
 import { Machine } from '@torc/lua/machine';
 import { LuaError } from '@torc/lua/runtime/errors';
 import { LuaTable } from '@torc/lua/runtime/table';
-import { firstOf } from '@torc/lua/runtime/values';
+import { firstResultOf } from '@torc/lua/runtime/values';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { EDGE_CASES, UNCAUGHT_ERRORS } from './lua/edge-cases.ts';
 import { LIBRARY_CALLS } from './lua/library-calls.ts';
 import { ProgramGenerator } from './lua/programs.ts';
-import { tableHistory } from './lua/table-histories.ts';
-import { Seeded } from './random.ts';
+import { tableMutationProgram } from './lua/table-histories.ts';
+import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 
 const caseCount = Number(process.env['TORC_LUA_CASES'] ?? 1000);
@@ -55,7 +55,7 @@ function normalize(outcome: string): string {
     .replaceAll(/=-0(?=[,}])/g, '=0');
 }
 
-describe('the Lua interpreter and redis-server agree', { skip: torcOnly || redisServerMissing }, () => {
+describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const machine = new Machine();
   const harness = machine.compile(HARNESS, 'user_script');
   let redis: RedisProcess;
@@ -77,7 +77,7 @@ describe('the Lua interpreter and redis-server agree', { skip: torcOnly || redis
     const replies = (await client.sendMany(Buffer.concat(requests), cases.length)).map((reply) => textOf(reply));
     const differences = cases.flatMap((code, at) => {
       machine.setGlobal('ARGV', new LuaTable([code]));
-      const torc = normalize(firstOf(machine.run(harness, { maxSteps: 1e8 })) as string);
+      const torc = normalize(firstResultOf(machine.run(harness, { maxSteps: 1e8 })) as string);
       const expected = normalize(replies[at] ?? '');
       return torc === expected ? [] : `${code}\n  torc:  ${JSON.stringify(torc)}\n  redis: ${JSON.stringify(expected)}`;
     });
@@ -105,7 +105,7 @@ describe('the Lua interpreter and redis-server agree', { skip: torcOnly || redis
   });
 
   test('on generated programs', async () => {
-    const random = new Seeded(seed);
+    const random = new SeededRandom(seed);
     const outcomes = await compare(Array.from({ length: caseCount }, () => new ProgramGenerator(random).program()));
     assert.ok(
       outcomes.filter((outcome) => outcome.endsWith('} true')).length > caseCount / 2,
@@ -114,8 +114,8 @@ describe('the Lua interpreter and redis-server agree', { skip: torcOnly || redis
   });
 
   test('on the order of keys and the length of tables with holes', async () => {
-    const random = new Seeded(seed);
-    const outcomes = await compare(Array.from({ length: caseCount }, () => tableHistory(random)));
+    const random = new SeededRandom(seed);
+    const outcomes = await compare(Array.from({ length: caseCount }, () => tableMutationProgram(random)));
     assert.deepEqual(
       outcomes.filter((outcome) => !outcome.startsWith('true')),
       [],
@@ -124,7 +124,7 @@ describe('the Lua interpreter and redis-server agree', { skip: torcOnly || redis
 
   for (const [name, generate] of Object.entries(LIBRARY_CALLS)) {
     test(`on generated calls of ${name}`, async () => {
-      const random = new Seeded(seed);
+      const random = new SeededRandom(seed);
       const outcomes = await compare(Array.from({ length: caseCount }, () => generate(random)));
       assert.ok(
         outcomes.filter((outcome) => outcome.startsWith('true')).length > caseCount / 4,

@@ -1,14 +1,14 @@
 /** Compares with Redis 8.8 the newer options and commands that the generated calls do not reach. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { DISCOVERIES } from '@torc/testkit/clients/expiry-discoveries';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { newerServer, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { LoneNode } from '../support/lone-node.ts';
-import { Line, Pair } from './pair.ts';
+import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { StandaloneNode } from '../support/standalone-node.ts';
+import { RespConnection, ConnectionPair } from './pair.ts';
 import { line } from './reply-tree.ts';
 
-const REDIS = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 const RANKS = ['z a', 'z b', 'z none', 'none a', 'text a'].flatMap((target) =>
   ['', ' WITHSCORE', ' withscores', ' WITHSCORE x'].flatMap((end) => [
@@ -31,16 +31,16 @@ const CORRECTED_SINCE_7_0: Readonly<Record<string, readonly string[]>> = {
   'BLOCK in a script': ["EVAL return(redis.call('XREAD','BLOCK',0,'STREAMS',KEYS[1],'$')) 1 s"],
 };
 
-describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
-  let node: LoneNode;
+describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => {
+  let node: StandaloneNode;
   let redis: RedisProcess;
   before(async () => {
-    [node, redis] = await Promise.all([LoneNode.start(), RedisProcess.startProgram(REDIS.program)]);
+    [node, redis] = await Promise.all([StandaloneNode.start(), RedisProcess.startProgram(REDIS.program)]);
   });
   after(() => Promise.all([node[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]));
 
   async function assertSame(protocol: 2 | 3, commands: readonly string[]): Promise<void> {
-    using pair = await Pair.open(node.port, redis.port, protocol);
+    using pair = await ConnectionPair.open(node.port, redis.port, protocol);
     await pair.one('FLUSHALL');
     for (const command of commands) {
       const replies = await pair.one(...command.split(' '));
@@ -53,7 +53,8 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
       assertSame(protocol, ['ZADD z 1.5 a inf b', 'SET text x', ...RANKS]));
   }
 
-  test('give the same COMMAND INFO for the newer commands', () => assertSame(2, ['COMMAND INFO xackdel xdelex zrank zrevrank']));
+  test('give the same COMMAND INFO for the newer commands', () =>
+    assertSame(2, ['COMMAND INFO xackdel xdelex zrank zrevrank']));
 
   for (const [name, commands] of Object.entries(CORRECTED_SINCE_7_0)) {
     test(`agree on streams after ${name}`, () => assertSame(2, ['XADD s 5 a b', 'XGROUP CREATE s g $', ...commands]));
@@ -66,12 +67,12 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
 
   test('send the same keyspace events for an expired key', async () => {
     await using lazy = await RedisProcess.startProgram(REDIS.program, '--enable-debug-command', 'yes');
-    const [client, subscriber] = [await Line.open(lazy.port), await Line.open(lazy.port)];
+    const [client, subscriber] = [await RespConnection.open(lazy.port), await RespConnection.open(lazy.port)];
     const send = (...commands: readonly string[]): Promise<unknown> =>
       client.send(commands.map((one) => one.split(' ')));
     await send('DEBUG SET-ACTIVE-EXPIRE 0');
     await subscriber.send([['PSUBSCRIBE', '__keyevent@0__:*']]);
-    for (const { setup, commands, events } of DISCOVERIES) {
+    for (const { setup, commands, events } of LAZY_EXPIRY_CASES) {
       await send('FLUSHALL', 'CONFIG SET notify-keyspace-events ', setup, 'DEBUG SLEEP 0.02');
       await send('CONFIG SET notify-keyspace-events AEnm', ...commands, 'PUBLISH __keyevent@0__:end k');
       const heard: string[] = [];
@@ -81,8 +82,8 @@ describe('Torc and Redis 8.8', { skip: torcOnly || REDIS.missing }, () => {
   });
 
   test('wake XREAD + with the last entry', async () => {
-    using reader = await Pair.open(node.port, redis.port, 2);
-    using writer = await Pair.open(node.port, redis.port, 2);
+    using reader = await ConnectionPair.open(node.port, redis.port, 2);
+    using writer = await ConnectionPair.open(node.port, redis.port, 2);
     const read = reader.one('XREAD', 'BLOCK', '0', 'STREAMS', 'new', '+');
     await writer.send(['MULTI', 'XADD new 1 a b', 'XADD new 2 c d', 'EXEC'].map((command) => command.split(' ')));
     const replies = await read;

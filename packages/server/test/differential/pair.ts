@@ -7,7 +7,7 @@ import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { encode } from '@torc/testkit/clients/raw-client';
 import { TreeReader, type ReplyTree } from './reply-tree.ts';
 
-export type Sent = readonly (string | Uint8Array)[];
+export type CommandToSend = readonly (string | Uint8Array)[];
 
 export interface PairOfReplies {
   readonly torc: ReplyTree;
@@ -16,32 +16,36 @@ export interface PairOfReplies {
 
 const LIMIT_MS = 60_000;
 
-export class Pair implements Disposable {
-  readonly torc: Line;
-  readonly redis: Line;
+export class ConnectionPair implements Disposable {
+  readonly torc: RespConnection;
+  readonly redis: RespConnection;
   readonly #isTagged: boolean;
 
-  private constructor(torc: Line, redis: Line, isTagged: boolean) {
+  private constructor(torc: RespConnection, redis: RespConnection, isTagged: boolean) {
     this.torc = torc;
     this.redis = redis;
     this.#isTagged = isTagged;
   }
 
   /** Connects to both servers. With `isTagged`, every key gets a hash tag that puts it into one slot. */
-  static async open(torcPort: number, redisPort: number, protocol: 2 | 3, isTagged = false): Promise<Pair> {
-    const pair = new Pair(await Line.open(torcPort), await Line.open(redisPort), isTagged);
+  static async open(torcPort: number, redisPort: number, protocol: 2 | 3, isTagged = false): Promise<ConnectionPair> {
+    const pair = new ConnectionPair(
+      await RespConnection.open(torcPort),
+      await RespConnection.open(redisPort),
+      isTagged,
+    );
     if (protocol === 3) await pair.send([['HELLO', '3']]);
     return pair;
   }
 
   /** Sends the commands to both in one write each. */
-  async send(asked: readonly Sent[]): Promise<PairOfReplies[]> {
+  async send(asked: readonly CommandToSend[]): Promise<PairOfReplies[]> {
     const commands = this.#isTagged ? asked.map(tagged) : asked;
     const [torc, redis] = await Promise.all([this.torc.send(commands), this.redis.send(commands)]);
     return torc.map((reply, i) => ({ torc: reply, redis: redis[i] as ReplyTree }));
   }
 
-  async one(...command: Sent): Promise<PairOfReplies> {
+  async one(...command: CommandToSend): Promise<PairOfReplies> {
     const [replies] = await this.send([command]);
     return replies as PairOfReplies;
   }
@@ -53,14 +57,14 @@ export class Pair implements Disposable {
 }
 
 /** Rewrites a command so that all its keys are in one slot. */
-function tagged(command: Sent): Sent {
+function tagged(command: CommandToSend): CommandToSend {
   const [name = '', sub = ''] = command.map(String);
-  const row = COMMANDS.full(`${name}|${sub}`) ?? COMMANDS.named(name);
+  const row = COMMANDS.findByFullName(`${name}|${sub}`) ?? COMMANDS.findByName(name);
   const keys = new Set(row === undefined ? [] : keyArguments(row, argsFrom(command.map((arg) => Buffer.from(arg)))));
   return command.map((arg, at) => (keys.has(at) ? Buffer.concat([Buffer.from('{t}'), Buffer.from(arg)]) : arg));
 }
 
-export class Line {
+export class RespConnection {
   readonly socket: Socket;
   readonly #reader = new TreeReader();
   #arrived: () => void = () => {};
@@ -80,9 +84,9 @@ export class Line {
     });
   }
 
-  static async open(port: number): Promise<Line> {
+  static async open(port: number): Promise<RespConnection> {
     const socket = connect({ host: '127.0.0.1', port });
-    const line = new Line(socket);
+    const line = new RespConnection(socket);
     await once(socket, 'connect', { signal: AbortSignal.timeout(LIMIT_MS) });
     return line;
   }
@@ -97,7 +101,7 @@ export class Line {
     while (!this.#closed) await this.#more(deadline);
   }
 
-  async send(commands: readonly Sent[], replies: number = commands.length): Promise<ReplyTree[]> {
+  async send(commands: readonly CommandToSend[], replies: number = commands.length): Promise<ReplyTree[]> {
     this.socket.write(Buffer.concat(commands.map((command) => encode(command))));
     const deadline = AbortSignal.timeout(LIMIT_MS);
     const found: ReplyTree[] = [];

@@ -1,5 +1,5 @@
 /** A seeded random number generator, so that the same seed produces the same commands. */
-export class Seeded {
+export class SeededRandom {
   #state: number;
 
   constructor(seed: number) {

@@ -69,7 +69,7 @@ export function line({ kind, text, parts }: ReplyTree): string {
 }
 
 /** Formats only the types of a reply's elements, without their text. */
-export function shape({ kind, text, parts }: ReplyTree): string {
-  if ('*~>%'.includes(kind) && text !== undefined) return `${kind}[${parts.map((part) => shape(part)).join(' ')}]`;
+export function shapeOf({ kind, text, parts }: ReplyTree): string {
+  if ('*~>%'.includes(kind) && text !== undefined) return `${kind}[${parts.map((part) => shapeOf(part)).join(' ')}]`;
   return text === undefined ? `${kind}null` : kind;
 }

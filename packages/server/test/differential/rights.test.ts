@@ -8,17 +8,17 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { CATEGORIES } from '@torc/commands/acl/catalog';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { againstRedis } from '@torc/testkit/processes/launch';
+import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
-import { makeCommand } from './arguments.ts';
-import { Pair, type Sent } from './pair.ts';
-import { Seeded } from './random.ts';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { randomCommand } from './arguments.ts';
+import { ConnectionPair, type CommandToSend } from './pair.ts';
+import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
-import { isOnlyTorc } from './rules.ts';
+import { isTorcOnly } from './rules.ts';
 
-const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isOnlyTorc(name));
+const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isTorcOnly(name));
 
 /** One call of each command, with the minimum number of arguments. */
 const SHORTEST = ROWS.map(({ name, arity }) => {
@@ -33,24 +33,24 @@ const SHORTEST = ROWS.map(({ name, arity }) => {
 const STRICTER = /^\$"This user has no permissions to (write|read) every key, as '(flush(db|all)|sort(_ro)?)' does"$/;
 
 /** Redis 7.0 finds no keys in a PFMERGE without sources, so any user can create the destination. Torc checks it. */
-function isLoneMerge(command: readonly Buffer[]): boolean {
+function isMergeWithoutSources(command: readonly Buffer[]): boolean {
   return command.length === 2 && String(command[0]) === 'pfmerge';
 }
 
 describe('ACL decisions match redis-server', {
-  skip: againstRedis ? 'Torc is what is compared' : redisServerMissing,
+  skip: isTestingRedis ? 'Torc is what is compared' : redisServerMissing,
 }, () => {
   const files = new SecretFiles();
   const [torcFile, redisFile] = [files.write('torc.acl', ''), files.write('redis.acl', '')];
   let torc: TorcProcess;
   let redis: RedisProcess;
-  let pair: Pair;
+  let pair: ConnectionPair;
   before(async () => {
     [torc, redis] = await Promise.all([
       TorcProcess.start('--aclfile', torcFile),
       RedisProcess.start('--aclfile', redisFile),
     ]);
-    pair = await Pair.open(torc.port, redis.port, 2);
+    pair = await ConnectionPair.open(torc.port, redis.port, 2);
   });
   after(async () => {
     pair[Symbol.dispose]();
@@ -66,7 +66,7 @@ describe('ACL decisions match redis-server', {
   /**
    * Asserts that ACL DRYRUN gives the same result on both servers. Returns the number of commands that were allowed.
    */
-  async function compare(commands: readonly Sent[], about: string): Promise<number> {
+  async function compare(commands: readonly CommandToSend[], about: string): Promise<number> {
     const replies = await pair.send(commands.map((command) => ['ACL', 'DRYRUN', 'u', ...command]));
     for (const [at, { torc: ours, redis: theirs }] of replies.entries()) {
       if (STRICTER.test(line(ours)) && line(theirs) === '+"OK"') continue;
@@ -94,16 +94,18 @@ describe('ACL decisions match redis-server', {
   });
 
   test('read and write key patterns have the same effect on every command with keys', async () => {
-    const random = new Seeded(1);
+    const random = new SeededRandom(1);
     const keyed = ROWS.filter(({ keySpecs }) => keySpecs.length > 0);
     // A script gets a valid number of keys. Redis truncates an invalid one in this check, and rejects it afterwards.
     const make = (row: (typeof keyed)[number]): Buffer[] => {
-      if (row.script === undefined) return makeCommand(row, random);
+      if (row.script === undefined) return randomCommand(row, random);
       return [row.name, 'x', String(random.int(3)), 'a', 'c'].map((word) => Buffer.from(word));
     };
     const madeUp = keyed.flatMap((row) => Array.from({ length: 16 }, () => make(row)));
     // In Redis `%R~*` does not cover the empty key; in Torc it does.
-    const commands = madeUp.filter((command) => command.every(({ length }) => length > 0) && !isLoneMerge(command));
+    const commands = madeUp.filter(
+      (command) => command.every(({ length }) => length > 0) && !isMergeWithoutSources(command),
+    );
     for (const keys of ['', '%R~*', '%W~*', '%R~[a-b]* %W~[b-z]*', '~?', '%R~a* (+@all %W~*)']) {
       await setUser(['+@all', ...keys.split(' ')]);
       await compare(commands, keys);
@@ -117,7 +119,7 @@ describe('ACL decisions match redis-server', {
   });
 
   test('random sequences of command, subcommand and category rules have the same effect', async () => {
-    const random = new Seeded(2);
+    const random = new SeededRandom(2);
     const targets = [
       '@all',
       '@read',
@@ -155,7 +157,7 @@ describe('ACL decisions match redis-server', {
     await pair.one('ACL', 'DELUSER', 'u');
     assert.equal(line((await pair.one('ACL', 'LOAD')).torc), '+"OK"');
     pair[Symbol.dispose]();
-    pair = await Pair.open(torc.port, redis.port, 2);
+    pair = await ConnectionPair.open(torc.port, redis.port, 2);
     assert.ok((await compare(SHORTEST, 'loaded')) > 50);
   });
 });

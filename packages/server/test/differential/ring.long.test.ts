@@ -5,19 +5,19 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Coverage } from './coverage.ts';
-import { Line } from './pair.ts';
+import { RespConnection } from './pair.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { isOnlyTorc } from './rules.ts';
-import { CHANGES } from './scripts/changes.ts';
-import { COMPLAINTS } from './scripts/complaints.ts';
-import { RING, RING_SCRIPTS } from './scripts/ring.ts';
-import { SCANS } from './scripts/scans.ts';
-import { TRANSACTIONS } from './scripts/transactions.ts';
-import { runStream, STREAMED } from './stream.ts';
+import { isTorcOnly } from './rules.ts';
+import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
+import { ERROR_PRECEDENCE_SCENARIO } from './scenarios/error-precedence.ts';
+import { CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO } from './scenarios/ring.ts';
+import { SCAN_SCENARIO } from './scenarios/scans.ts';
+import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
+import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
@@ -30,10 +30,10 @@ const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9))
 const CARRIED = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])
   .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(cluster|acl)\|/.test(name))
-  .filter(({ name }) => !isOnlyTorc(name));
+  .filter(({ name }) => !isTorcOnly(name));
 
 describe('a ring of three and redis-server give the same replies', {
-  skip: torcOnly || redisServerMissing || redisCliMissing,
+  skip: skipUnlessTorc || redisServerMissing || redisCliMissing,
 }, () => {
   const coverage = new Coverage();
   let ring: TorcRing;
@@ -45,7 +45,7 @@ describe('a ring of three and redis-server give the same replies', {
     await Promise.all([ring[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
   });
 
-  for (const script of [TRANSACTIONS, COMPLAINTS, CHANGES]) {
+  for (const script of [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO]) {
     test(script.name, async () => {
       const between = { torcPort: ring.node(2).port, redisPort: redis.port, protocol: 2 as const, coverage };
       await script.run({ ...between, isRing: true, isTagged: true });
@@ -53,7 +53,7 @@ describe('a ring of three and redis-server give the same replies', {
   }
 
   for (const protocol of [2, 3] as const) {
-    for (const script of [SCANS, RING, RING_SCRIPTS]) {
+    for (const script of [SCAN_SCENARIO, CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO]) {
       test(`RESP${protocol}, ${script.name}`, async () => {
         const torcPort = ring.node(protocol).port;
         await script.run({ torcPort, redisPort: redis.port, protocol, coverage });
@@ -62,12 +62,12 @@ describe('a ring of three and redis-server give the same replies', {
 
     test(`RESP${protocol}, ${commands} random commands spread over the nodes, seed ${seed}`, async () => {
       for (const port of [ring.node(1).port, redis.port]) {
-        const line = await Line.open(port);
+        const line = await RespConnection.open(port);
         await line.send([['FLUSHALL']]);
         line.socket.destroy();
       }
-      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: STREAMED, isTagged: true };
-      const problems = await runStream({ ...between, seed, commands, protocol, coverage, goesOn: false });
+      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_RUN_COMMANDS, isTagged: true };
+      const problems = await compareRandomCommands({ ...between, seed, commands, protocol, coverage, goesOn: false });
       assert.deepEqual(problems, [], `TORC_SEED=${seed} repeats it\n${problems.join('\n')}`);
     });
   }

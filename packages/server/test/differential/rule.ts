@@ -1,23 +1,26 @@
 /** The type of an exception to the byte-for-byte comparison of replies, and the exceptions that commands share. */
-import { line, shape, type ReplyTree } from './reply-tree.ts';
+import { line, shapeOf, type ReplyTree } from './reply-tree.ts';
 
-export interface Rule {
+export interface DifferenceRule {
   /** The reason for the difference, in one sentence. */
   readonly why: string;
   /** Returns whether the difference is acceptable. Called only for replies whose bytes differ. */
   allows(torc: ReplyTree, redis: ReplyTree, sent: readonly string[]): boolean;
 }
 
-export const sameShape = (why: string): Rule => ({ why, allows: (torc, redis) => shape(torc) === shape(redis) });
-export const sameKind = (why: string): Rule => ({ why, allows: (torc, redis) => torc.kind === redis.kind });
+export const sameShape = (why: string): DifferenceRule => ({
+  why,
+  allows: (torc, redis) => shapeOf(torc) === shapeOf(redis),
+});
+export const sameKind = (why: string): DifferenceRule => ({ why, allows: (torc, redis) => torc.kind === redis.kind });
 
-export const UNORDERED: Rule = unorderedRuns(1);
+export const UNORDERED: DifferenceRule = unorderedRuns(1);
 
 /** For a map, or an array of alternating names and values. */
-export const UNORDERED_PAIRS: Rule = unorderedRuns(2);
+export const UNORDERED_PAIRS: DifferenceRule = unorderedRuns(2);
 
 /** For HSCAN, SSCAN and ZSCAN. `length` is the number of reply elements for each element of the collection. */
-export function scanStep(length: number): Rule {
+export function scanPageRule(length: number): DifferenceRule {
   const whole = unorderedRuns(length);
   return {
     why: 'cursors and the order of the results are specific to each server; complete scans have the same elements',
@@ -31,7 +34,7 @@ export function scanStep(length: number): Rule {
   };
 }
 
-function unorderedRuns(length: number): Rule {
+function unorderedRuns(length: number): DifferenceRule {
   const sorted = ({ kind, text, parts }: ReplyTree): string => {
     const runs: string[] = [];
     for (let at = 0; at < parts.length; at += length)

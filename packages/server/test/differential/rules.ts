@@ -2,9 +2,9 @@
  * Exceptions to the byte-for-byte comparison of replies. Each rule covers an intended difference, or a value on which
  * no two servers can agree, such as the time.
  */
-import { isNewer, SUITES } from './collections/suites.ts';
+import { isNewerThanRedis7, SUITES } from './collections/suites.ts';
 import { line, type ReplyTree } from './reply-tree.ts';
-import { type Rule, sameKind, sameShape, UNORDERED } from './rule.ts';
+import { type DifferenceRule, sameKind, sameShape, UNORDERED } from './rule.ts';
 
 /**
  * The tolerance for replies that depend on the time. On a busy machine, the two servers may run a command seconds
@@ -12,7 +12,7 @@ import { type Rule, sameKind, sameShape, UNORDERED } from './rule.ts';
  */
 const NEAR_MS = 5000;
 
-const NEAR: Rule = {
+const NEAR: DifferenceRule = {
   why: 'the result depends on the time of the call',
   allows: (torc, redis) => {
     const [a, b] = [Number(torc.text), Number(redis.text)];
@@ -20,7 +20,7 @@ const NEAR: Rule = {
   },
 };
 
-const SAME_SPAN: Rule = {
+const SAME_SPAN: DifferenceRule = {
   why: 'with GT or LT and an equal TTL, the result depends on whether a millisecond has passed; EXPIREAT and PEXPIREAT match exactly',
   allows: (torc, redis, sent) =>
     torc.kind === ':' && redis.kind === ':' && sent.some((word) => ['gt', 'lt'].includes(word.toLowerCase())),
@@ -28,13 +28,13 @@ const SAME_SPAN: Rule = {
 
 const HELP = sameKind('the text lists the subcommands that Torc supports');
 
-const NO_ACL_FILE: Rule = {
+const NO_ACL_FILE: DifferenceRule = {
   why: 'without an ACL file, the error message explains how to configure one in Torc',
   allows: (torc, redis) => torc.text?.split('.')[0] === redis.text?.split('.')[0],
 };
 
 /** The rules, keyed by command name. */
-export const RULES: ReadonlyMap<string, Rule> = new Map([
+export const RULES: ReadonlyMap<string, DifferenceRule> = new Map([
   ['ttl', NEAR],
   ['pttl', NEAR],
   ['expiretime', NEAR],
@@ -132,7 +132,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
     'script',
     'function',
     'cluster',
-  ].map((name): [string, Rule] => [`${name}|help`, HELP]),
+  ].map((name): [string, DifferenceRule] => [`${name}|help`, HELP]),
   ...SUITES.flatMap(({ rules = {} }) => Object.entries(rules)),
 ]);
 
@@ -142,7 +142,7 @@ function withoutOwn({ parts, ...rest }: ReplyTree): string {
 }
 
 /** Commands that Redis 7.0 lacks, or whose replies deliberately differ from those of a standalone Redis. */
-export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
+export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['torc.dump', 'specific to Torc'],
   ['torc.scan', 'specific to Torc'],
   ['torc.explain', 'specific to Torc'],
@@ -178,7 +178,9 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['client|no-touch', 'added in Redis 7.2'],
 ]);
 
-/** Whether the command, or the container command that it belongs to, is in `ONLY_TORC` or newer than 7.0. */
-export function isOnlyTorc(name: string): boolean {
-  return ONLY_TORC.has(name) || ONLY_TORC.has(name.split('|')[0] as string) || isNewer(name);
+/** Whether the command, or the container command that it belongs to, is in `TORC_ONLY_COMMANDS` or newer than 7.0. */
+export function isTorcOnly(name: string): boolean {
+  return (
+    TORC_ONLY_COMMANDS.has(name) || TORC_ONLY_COMMANDS.has(name.split('|')[0] as string) || isNewerThanRedis7(name)
+  );
 }

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { LoneNode } from '../support/lone-node.ts';
-import { Pair } from './pair.ts';
-import { Seeded } from './random.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { StandaloneNode } from '../support/standalone-node.ts';
+import { ConnectionPair } from './pair.ts';
+import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { line } from './reply-tree.ts';
 
@@ -38,18 +38,21 @@ const WEIGHTS = ['', ' ', ' 1', '1 ', '\t-1', '1\0x', '\0'].concat(
   '. 1. .5e1 1e +7 -0 0e999 inf -Infinity infx nan 0x10 0x.8p1 0x 1_0 1e999 1e-999 1e-310 0x1p9999'.split(' '),
 );
 
-describe('SORT matches redis-server', { skip: torcOnly || redisServerMissing }, () => {
-  let lone: LoneNode;
+describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissing }, () => {
+  let standalone: StandaloneNode;
   let redis: RedisProcess;
-  let pair: Pair;
+  let pair: ConnectionPair;
   before(async () => {
-    [lone, redis] = await Promise.all([LoneNode.start({ treeSizes: TINY_TREE_SIZES }), RedisProcess.start()]);
-    pair = await Pair.open(lone.port, redis.port, 2);
+    [standalone, redis] = await Promise.all([
+      StandaloneNode.start({ treeSizes: TINY_TREE_SIZES }),
+      RedisProcess.start(),
+    ]);
+    pair = await ConnectionPair.open(standalone.port, redis.port, 2);
     await assertAlike(DATA);
   });
   after(async () => {
     pair[Symbol.dispose]();
-    await Promise.all([lone[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
+    await Promise.all([standalone[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
   });
 
   async function assertAlike(commands: readonly string[], on = pair): Promise<void> {
@@ -59,7 +62,7 @@ describe('SORT matches redis-server', { skip: torcOnly || redisServerMissing }, 
   }
 
   test('with random options', async () => {
-    const random = new Seeded(1);
+    const random = new SeededRandom(1);
     for (let n = 0; n < 800; n += 1) {
       const key = random.pick(['list', 'list', 'set', 'set', 'zset', 'zset', 'words', 'hash', 'w0', 'none']);
       const options = OPTIONS.map((choices) => random.pick(choices)).join(' ');
@@ -74,7 +77,7 @@ describe('SORT matches redis-server', { skip: torcOnly || redisServerMissing }, 
   });
 
   test('patterns need permission to read every key', async () => {
-    using user = await Pair.open(lone.port, redis.port, 2);
+    using user = await ConnectionPair.open(standalone.port, redis.port, 2);
     const options = ['', 'BY nosort', 'BY w*', 'GET #', 'GET w* BY w*', 'STORE out', 'STORE other'];
     for (const keys of ['~list ~out ~w*', '~out', '%R~* ~out']) {
       await assertAlike([`ACL SETUSER u reset on >secret +@all ${keys}`]);

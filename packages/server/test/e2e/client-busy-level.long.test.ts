@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectWith } from '@torc/client/connect';
-import { MACHINE } from '@torc/client/socket';
+import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { outcomeOf } from '@torc/testkit/clients/outcome-of';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 for (const level of ['quorum', 'strict'] as const) {
   test(`a delete at level ${level} does not disturb 4096 writes in flight`, { timeout: 300_000 }, async () => {
     await using ring = await TorcRing.start(3);
-    const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${ring.node(1).port}`], timeoutMs: 20_000 });
+    const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(1).port}`], timeoutMs: 20_000 });
     await store.put('{a}', 'warm');
     // All keys share one hash tag, so they go to the same node.
     const puts = Array.from({ length: 4096 }, (_, n) => outcomeOf(store.put(`{a}${n}`, 'v')));

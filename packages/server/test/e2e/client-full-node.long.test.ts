@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectWith } from '@torc/client/connect';
-import { MACHINE } from '@torc/client/socket';
+import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { outcomeOf } from '@torc/testkit/clients/outcome-of';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
@@ -15,7 +15,7 @@ test('calls go to other nodes when one is at its connection limit', { timeout: 3
     await one.command('PING');
     held.push(one);
   }
-  const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${ring.node(2).port}`] });
+  const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(2).port}`] });
   const outcomes = new Set<string>();
   try {
     for (let n = 0; n < 60; n += 1) {

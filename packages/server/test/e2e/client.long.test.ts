@@ -8,25 +8,25 @@ import { TorcError, UnknownOutcome } from '@torc/client/api/errors';
 import { latest } from '@torc/client/api/resolvers';
 import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
-import { MACHINE } from '@torc/client/socket';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { NODE_JS_PLATFORM } from '@torc/client/socket';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Relay } from '@torc/testkit/processes/relay';
-import { converse } from '@torc/testkit/clients/conversation';
+import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
   return (error) => error instanceof TorcError && error.code === code;
 }
 
-describe('the client and a ring of three processes', { skip: torcOnly || redisCliMissing }, () => {
+describe('the client and a ring of three processes', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
   const opened: Store[] = [];
 
   async function connect(options: Partial<ConnectOptions> = {}): Promise<Store> {
     const nodes = ring.ports.map((port) => `127.0.0.1:${port}`);
-    const store = await connectWith(MACHINE, { nodes, ...options });
+    const store = await connectWith(NODE_JS_PLATFORM, { nodes, ...options });
     opened.push(store);
     return store;
   }
@@ -151,11 +151,11 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
   });
 });
 
-describe('the client and a standalone node', { skip: torcOnly }, () => {
+describe('the client and a standalone node', { skip: skipUnlessTorc }, () => {
   test('levels and write ids work, and the client connects only to the configured address', async () => {
     await using node = await TorcProcess.start();
     await using tunnel = await Relay.to(() => node.port);
-    const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });
+    const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });
     try {
       await store.put('k', 'v', { expiresInMs: 60_000 });
       assert.equal(String(await store.get('k')), 'v');
@@ -164,7 +164,7 @@ describe('the client and a standalone node', { skip: torcOnly }, () => {
       assert.equal((await store.put('k', 'v', { level: 'one', id: 'a1' })).met, 'linearizable');
       await assert.rejects(store.delete('k', { level: 'two' }), has('level-impossible'));
       assert.equal(await store.resolve('k', 'a1'), 'applied');
-      const { answer } = await converse(node.port, 'CLIENT LIST\r\nQUIT\r\n');
+      const { answer } = await exchangeRawBytes(node.port, 'CLIENT LIST\r\nQUIT\r\n');
       assert.equal(answer.match(/ db=3 /g)?.length, 1, 'no connection goes past the tunnel');
     } finally {
       await store.close();

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
 import { infoOf } from '@torc/testkit/clients/info';
-import { againstRedis } from '@torc/testkit/processes/launch';
+import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 
@@ -18,7 +18,7 @@ const VALUE_BYTES = 1024;
 const KIB = 1024;
 const MEMORY_BYTES = 4 * KIB * KIB;
 
-describe('data larger than memory', { skip: againstRedis }, () => {
+describe('data larger than memory', { skip: isTestingRedis }, () => {
   let folder = '';
   let server: TorcServer;
   let client: RawClient;

@@ -7,11 +7,11 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { Container, noContainers } from '@torc/testkit/processes/container';
-import { againstRedis } from '@torc/testkit/processes/launch';
+import { Container, containersUnavailable } from '@torc/testkit/processes/container';
+import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 
-const skip = againstRedis ? 'a promise of Torc, and the server under test is Redis' : noContainers;
+const skip = isTestingRedis ? 'a promise of Torc, and the server under test is Redis' : containersUnavailable;
 
 interface Place {
   readonly folder: string;
@@ -68,7 +68,7 @@ test('a paused container stops answering once another has taken over its directo
   assert.equal(await client.command('SET', 'k', 'before'), 'OK');
   first.signal('SIGSTOP');
   const second = await keep(Container.start(folder));
-  await second.says(/waits-for-holder/);
+  await second.waitForOutput(/waits-for-holder/);
   const other = await RawClient.connect(second.port);
   assert.deepEqual(await other.command('GET', 'k'), Buffer.from('before'));
   assert.equal(await other.command('SET', 'k', 'taken'), 'OK');

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { launchIn, torcOnly } from '@torc/testkit/processes/launch';
-import { refusalOf } from '@torc/testkit/processes/refused-start';
+import { launchCommandFor, skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { expectLaunchFailure } from '@torc/testkit/processes/start-failure';
 import { installRelease } from '@torc/testkit/processes/release';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -17,7 +17,7 @@ for (const commit of ['ec3adf9', '1dd33f72']) {
   const { checkout, missing } = installRelease(commit);
 
   test(`release ${commit} reads strings, and refuses a directory with a hash`, {
-    skip: torcOnly || missing,
+    skip: skipUnlessTorc || missing,
   }, async () => {
     await using node = await TorcProcess.start();
     await ask(node, 'SET', 'string', 'value');
@@ -29,10 +29,13 @@ for (const commit of ['ec3adf9', '1dd33f72']) {
     await ask(node, 'HSET', 'hash', 'a', '1');
     await ask(node, 'HSET', 'hash', 'b', '2');
     await node.kill();
-    assert.match(await refusalOf(await launchIn(node.folder, [], checkout)), /format version 3/);
+    assert.match(await expectLaunchFailure(await launchCommandFor(node.folder, [], checkout)), /format version 3/);
     await node.restart();
     assert.equal(await ask(node, 'HLEN', 'hash'), '2');
     await node.stop();
-    assert.match(await refusalOf(await launchIn(node.folder, ['--salvage'], checkout)), /format version 3/);
+    assert.match(
+      await expectLaunchFailure(await launchCommandFor(node.folder, ['--salvage'], checkout)),
+      /format version 3/,
+    );
   });
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -19,7 +19,7 @@ function timersOf(port: number): string[] {
 }
 
 test('idle connections get keepalive probes, and SIGHUP stops the node cleanly even if sent twice', {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
   timeout: 300_000,
 }, async () => {
   const node = await TorcProcess.start();

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { infoNumber, infoOf } from '@torc/testkit/clients/info';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { untilNumber } from '@torc/testkit/until';
-import { say } from '@torc/testkit/clients/user-talk';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 
 describe('INFO', () => {
   let torc: TorcProcess;
@@ -29,7 +29,7 @@ describe('INFO', () => {
     assert.equal(Number(info.get('tcp_port')), torc.port);
   });
 
-  test('process_id is the pid of the node', { skip: torcOnly }, async () => {
+  test('process_id is the pid of the node', { skip: skipUnlessTorc }, async () => {
     using client = await RawClient.connect(torc.port);
     assert.equal(await infoNumber(client, 'process_id'), torc.pid);
   });
@@ -68,11 +68,11 @@ describe('INFO', () => {
     assert.match(info.get('used_memory_peak_human') ?? '', /^\d+\.\d\d[KMG]$/);
   });
 
-  test('CONFIG SET of a fixed setting accepts only its current value', { skip: torcOnly }, async () => {
+  test('CONFIG SET of a fixed setting accepts only its current value', { skip: skipUnlessTorc }, async () => {
     using client = await RawClient.connect(torc.port);
     assert.equal(await client.command('CONFIG', 'SET', 'save', '', 'appendonly', 'YES', 'maxmemory', '0'), 'OK');
-    assert.match(await say(client, 'CONFIG SET save 900'), /^-ERR .*'save'.* only ""/);
-    assert.match(await say(client, 'CONFIG SET appendonly no'), /^-ERR .* only "yes"/);
+    assert.match(await sendCommandLine(client, 'CONFIG SET save 900'), /^-ERR .*'save'.* only ""/);
+    assert.match(await sendCommandLine(client, 'CONFIG SET appendonly no'), /^-ERR .* only "yes"/);
   });
 
   test('a single section can be requested', async () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis, type RedisOptions } from 'ioredis';
 import { Relay } from '@torc/testkit/processes/relay';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -114,7 +114,7 @@ describe('ioredis', () => {
     redis.disconnect();
   });
 
-  test('an unsupported command gets an error that names it', { skip: torcOnly }, async () => {
+  test('an unsupported command gets an error that names it', { skip: skipUnlessTorc }, async () => {
     const redis = await client();
     await assert.rejects(redis.call('BGREWRITEAOF'), /bgrewriteaof/i);
     assert.equal(await redis.ping(), 'PONG');

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
-import { say } from '@torc/testkit/clients/user-talk';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const MEMBERS = Number(process.env['TORC_TREE_ELEMENTS'] ?? 500_000);
@@ -41,12 +41,12 @@ test('a sorted set is ranked, changed and deleted within the memory limit', opti
     assert.equal(await write(client, ['ZADD', 'ranking', ...pairs]), 1000);
   }
   for (const rank of [0, MEMBERS / 4, MEMBERS / 2, MEMBERS - 1]) {
-    assert.equal(await say(client, `ZRANK ranking member:${rank}`), `${rank}`);
-    assert.equal(await say(client, `ZRANGE ranking ${rank} ${rank}`), `member:${rank}`);
+    assert.equal(await sendCommandLine(client, `ZRANK ranking member:${rank}`), `${rank}`);
+    assert.equal(await sendCommandLine(client, `ZRANGE ranking ${rank} ${rank}`), `member:${rank}`);
   }
-  assert.equal(await say(client, `ZADD ranking -1 member:${MEMBERS / 2}`), '0');
-  assert.equal(await say(client, 'ZPOPMIN ranking'), `member:${MEMBERS / 2} -1`);
-  assert.equal(await say(client, 'DEL ranking'), '1');
+  assert.equal(await sendCommandLine(client, `ZADD ranking -1 member:${MEMBERS / 2}`), '0');
+  assert.equal(await sendCommandLine(client, 'ZPOPMIN ranking'), `member:${MEMBERS / 2} -1`);
+  assert.equal(await sendCommandLine(client, 'DEL ranking'), '1');
   context.diagnostic(`peak resident memory: ${Math.round(peakBytes(torc) / MIB)} MiB`);
   assert.ok(peakBytes(torc) < MAX_RESIDENT_BYTES);
 });
@@ -64,10 +64,10 @@ test('a list is indexed, popped and trimmed within the memory limit', options, a
     const elements = Array.from({ length: 100 }, (_, n) => elementOf(first + n));
     assert.equal(await write(client, ['RPUSH', 'backlog', ...elements]), first + 100);
   }
-  assert.ok((await say(client, `LINDEX backlog ${ELEMENTS / 2}`)).startsWith(`${ELEMENTS / 2}:`));
-  assert.ok((await say(client, 'LPOP backlog')).startsWith('0:'));
-  assert.equal(await say(client, 'LTRIM backlog -2 -1'), 'OK');
-  assert.ok((await say(client, 'LPOP backlog')).startsWith(`${ELEMENTS - 2}:`));
+  assert.ok((await sendCommandLine(client, `LINDEX backlog ${ELEMENTS / 2}`)).startsWith(`${ELEMENTS / 2}:`));
+  assert.ok((await sendCommandLine(client, 'LPOP backlog')).startsWith('0:'));
+  assert.equal(await sendCommandLine(client, 'LTRIM backlog -2 -1'), 'OK');
+  assert.ok((await sendCommandLine(client, 'LPOP backlog')).startsWith(`${ELEMENTS - 2}:`));
   context.diagnostic(`peak resident memory: ${Math.round(peakBytes(torc) / MIB)} MiB`);
   assert.ok(peakBytes(torc) < MAX_RESIDENT_BYTES);
 });

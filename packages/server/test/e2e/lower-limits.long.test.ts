@@ -5,9 +5,9 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const HIGH = ['--max-value-bytes', '16mb'];
 const LOWEST = '--max-value-bytes 1kb --memory 1mb --memtable 64kb --log-bytes 1mb'.split(' ');
@@ -19,7 +19,9 @@ function connect({ port }: TorcProcess): Redis {
   return new Redis(port, { retryStrategy: () => null });
 }
 
-test('a value above a lowered size limit can be read, changed and moved, but cannot grow', { skip: torcOnly }, async () => {
+test('a value above a lowered size limit can be read, changed and moved, but cannot grow', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using torc = await TorcProcess.start(...HIGH);
   const value = randomBytes(15 * 1024 * 1024);
   await connect(torc).set('huge', value);
@@ -51,18 +53,20 @@ test('a value above a lowered size limit can be read, changed and moved, but can
   assert.equal(await client.del('huge'), 1);
 });
 
-test('a member with lower size limits replicates and serves large values, also as leader', { skip: torcOnly }, async () => {
+test('a member with lower size limits replicates and serves large values, also as leader', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using ring = await TorcRing.start(3, undefined, ...HIGH);
   const [first, second, third] = ring.nodes as [TorcProcess, TorcProcess, TorcProcess];
   await third.stop();
-  await ring.failedOver();
+  await ring.waitForFailover();
   const values = Array.from({ length: 24 }, (_, n) => randomBytes(n === 23 ? 4_000_000 : 100_000));
   const client = connect(first);
   for (const [n, value] of values.entries()) await client.set(`key-${n}`, value);
   const identity = ['--bootstrap', '--node', 'n3', '--peers', ring.list, '--port', String(third.port)];
   await third.restartWith(...identity, ...LOW);
-  await level([first, second, third]);
-  await ring.balanced();
+  await waitUntilCaughtUp([first, second, third]);
+  await ring.waitUntilBalanced();
   // The third member leads about a third of the keys.
   const low = connect(third);
   for (const n of values.keys()) assert.equal(await low.expire(`key-${n}`, 1000), 1);

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { infoNumber } from '@torc/testkit/clients/info';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { askMetricsServer, scrape, valueOf } from '@torc/testkit/processes/metrics';
-import { silentRises } from '../support/played-alerts.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { askMetricsServer, scrape, metricValueOf } from '@torc/testkit/processes/metrics';
+import { alertsThatDoNotFire } from '../support/alert-cases.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const waitMs = 60_000;
@@ -24,13 +24,13 @@ async function line(torc: TorcProcess, event: string, from: number = 0): Promise
   });
 }
 
-describe('monitoring a standalone node', { skip: torcOnly }, () => {
+describe('monitoring a standalone node', { skip: skipUnlessTorc }, () => {
   let torc: TorcProcess;
   before(async () => (torc = await TorcProcess.start('--metrics-port', '0')));
   after(() => torc.remove());
 
   test('the first error of each kind fires its alert', { skip: promtoolMissing }, async () => {
-    const silent = silentRises(await scrape(torc), [
+    const silent = alertsThatDoNotFire(await scrape(torc), [
       { alert: 'TorcDiskFull', series: 'torc_errors_total{code="DISKFULL"}' },
       { alert: 'TorcDiskFull', series: 'torc_batches_refused_total' },
       { alert: 'TorcDamage', series: 'torc_errors_total{code="DAMAGED"}' },
@@ -42,7 +42,7 @@ describe('monitoring a standalone node', { skip: torcOnly }, () => {
   test('the counters of every job kind are exported before the first job', async () => {
     const page = await scrape(torc);
     const failed = (kind: string): number | undefined =>
-      valueOf(page, `torc_jobs_total{kind="${kind}",outcome="failed"}`);
+      metricValueOf(page, `torc_jobs_total{kind="${kind}",outcome="failed"}`);
     assert.deepEqual(['flush', 'compact', 'scrub', 'remove'].map(failed), [0, 0, 0, 0]);
   });
 
@@ -52,17 +52,20 @@ describe('monitoring a standalone node', { skip: torcOnly }, () => {
     await client.command('GET', 'secret-key-1');
     await client.command('GET');
     const page = await scrape(torc);
-    assert.equal(valueOf(page, 'torc_command_duration_seconds_count{command="set"}'), 20);
-    assert.equal(valueOf(page, 'torc_command_duration_seconds_bucket{command="set",le="+Inf"}'), 20);
-    assert.equal(valueOf(page, 'torc_command_duration_seconds_count{command="get"}'), 1);
-    assert.equal(valueOf(page, 'torc_commands_rejected_total{command="get"}'), 1);
-    assert.equal(valueOf(page, 'torc_errors_total{code="ERR"}'), 1);
-    assert.equal(valueOf(page, 'torc_keys{db="0"}'), 20);
-    assert.ok((valueOf(page, 'torc_log_sync_duration_seconds_count') ?? 0) >= 20, 'each was synced before the next');
-    assert.ok((valueOf(page, 'torc_client_received_bytes_total') ?? 0) > 20 * 'secret-key-1secret-value'.length);
-    assert.equal(valueOf(page, 'torc_memory_budget_bytes'), await infoNumber(client, 'torc_memory_budget_bytes'));
+    assert.equal(metricValueOf(page, 'torc_command_duration_seconds_count{command="set"}'), 20);
+    assert.equal(metricValueOf(page, 'torc_command_duration_seconds_bucket{command="set",le="+Inf"}'), 20);
+    assert.equal(metricValueOf(page, 'torc_command_duration_seconds_count{command="get"}'), 1);
+    assert.equal(metricValueOf(page, 'torc_commands_rejected_total{command="get"}'), 1);
+    assert.equal(metricValueOf(page, 'torc_errors_total{code="ERR"}'), 1);
+    assert.equal(metricValueOf(page, 'torc_keys{db="0"}'), 20);
+    assert.ok(
+      (metricValueOf(page, 'torc_log_sync_duration_seconds_count') ?? 0) >= 20,
+      'each was synced before the next',
+    );
+    assert.ok((metricValueOf(page, 'torc_client_received_bytes_total') ?? 0) > 20 * 'secret-key-1secret-value'.length);
+    assert.equal(metricValueOf(page, 'torc_memory_budget_bytes'), await infoNumber(client, 'torc_memory_budget_bytes'));
     assert.equal(
-      valueOf(page, 'torc_connections_accepted_total'),
+      metricValueOf(page, 'torc_connections_accepted_total'),
       await infoNumber(client, 'total_connections_received'),
     );
     assert.doesNotMatch(page, /secret/);
@@ -104,7 +107,7 @@ describe('monitoring a standalone node', { skip: torcOnly }, () => {
   });
 });
 
-describe('monitoring a ring member', { skip: torcOnly }, () => {
+describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => (ring = await TorcRing.start(2, undefined, '--metrics-port', '0')));
   after(() => ring[Symbol.asyncDispose]());
@@ -112,34 +115,34 @@ describe('monitoring a ring member', { skip: torcOnly }, () => {
   test('the counters of every request outcome are exported before the first request', async () => {
     const page = await scrape(ring.node(1));
     for (const end of ['write",outcome="unavailable', 'write",outcome="unknown', 'read",outcome="timed-out']) {
-      assert.equal(valueOf(page, `torc_ring_requests_total{request="${end}"}`), 0, end);
+      assert.equal(metricValueOf(page, `torc_ring_requests_total{request="${end}"}`), 0, end);
     }
-    assert.equal(valueOf(page, 'torc_ring_requests_total{request="read",outcome="applied"}'), undefined);
-    assert.notEqual(valueOf(page, 'torc_ring_exchanges_total{outcome="aborted"}'), undefined);
+    assert.equal(metricValueOf(page, 'torc_ring_requests_total{request="read",outcome="applied"}'), undefined);
+    assert.notEqual(metricValueOf(page, 'torc_ring_exchanges_total{outcome="aborted"}'), undefined);
   });
 
   test('metrics show the peers and the forwarded requests, and promtool accepts them', async (t) => {
     // Wait until leadership is balanced, because a command that overlaps a leadership transfer is counted by both
     // leaders.
-    await ring.balanced();
+    await ring.waitUntilBalanced();
     using client = await RawClient.connect(ring.node(1).port);
     for (let i = 0; i < 30; i += 1) assert.equal(await client.command('SET', `k${i}`, 'v'), 'OK');
     const page = await scrape(ring.node(1));
-    assert.equal(valueOf(page, 'torc_ring_requests_total{request="write",outcome="applied"}'), 30);
+    assert.equal(metricValueOf(page, 'torc_ring_requests_total{request="write",outcome="applied"}'), 30);
     const [here = 0, forwarded = 0] = ['here', 'forwarded'].map((where) =>
-      valueOf(page, `torc_ring_requests_carried_total{request="write",where="${where}"}`),
+      metricValueOf(page, `torc_ring_requests_carried_total{request="write",where="${where}"}`),
     );
     assert.equal(here + forwarded, 30);
     assert.ok(here > 0 && forwarded > 0, `${here} here, ${forwarded} forwarded`);
-    const others = valueOf(
+    const others = metricValueOf(
       await scrape(ring.node(2)),
       'torc_ring_requests_carried_total{request="write",where="for-peer"}',
     );
     assert.equal(others, forwarded);
-    assert.equal(valueOf(page, 'torc_ring_member_up{member="n2"}'), 1);
-    assert.equal(valueOf(page, 'torc_ring_seats'), 256);
-    assert.equal(valueOf(page, 'torc_ring_standing{standing="sound"}'), 1);
-    assert.equal(valueOf(page, 'torc_ring_peer_queue_bytes{member="n2",connection="bulk"}'), 0);
+    assert.equal(metricValueOf(page, 'torc_ring_member_up{member="n2"}'), 1);
+    assert.equal(metricValueOf(page, 'torc_ring_seats'), 256);
+    assert.equal(metricValueOf(page, 'torc_ring_standing{standing="sound"}'), 1);
+    assert.equal(metricValueOf(page, 'torc_ring_peer_queue_bytes{member="n2",connection="bulk"}'), 0);
     if (promtoolMissing === false) assert.equal(promtool(['check', 'metrics'], page), '');
     else t.skip(promtoolMissing);
   });
@@ -155,12 +158,12 @@ describe('monitoring a ring member', { skip: torcOnly }, () => {
     await until(
       'n2 is shown as down',
       waitMs,
-      async () => valueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
+      async () => metricValueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
     );
     assert.equal((await askMetricsServer(first, '/ready')).status, 200);
     assert.equal((await askMetricsServer(first, '/caught-up')).status, 503);
     await second.restart();
-    await joined(second);
+    await waitUntilJoined(second);
     await until(
       'n2 has caught up',
       waitMs,

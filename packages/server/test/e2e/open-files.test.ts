@@ -1,20 +1,23 @@
 /** Tests more clients than the open-file limit allows: some are refused, and the node can still write. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { againstRedis } from '@torc/testkit/processes/launch';
+import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const LIMIT = 128;
-const skip = againstRedis
+const skip = isTestingRedis
   ? 'a promise of Torc'
   : process.platform !== 'linux' && 'the limit is read where Linux tells it';
 
-test('clients beyond the open-file limit are refused, and the node can still write', { skip, timeout: 300_000 }, async () => {
+test('clients beyond the open-file limit are refused, and the node can still write', {
+  skip,
+  timeout: 300_000,
+}, async () => {
   const node = await TorcProcess.startLimited(LIMIT, '--memtable', '1mb', '--memory', '64mb');
   after(() => node.remove());
-  await node.says(/"event":"fewer-clients","allowed":\d+,"wanted":10000,"openFiles":128/);
+  await node.waitForOutput(/"event":"fewer-clients","allowed":\d+,"wanted":10000,"openFiles":128/);
   const clients = await Promise.all(Array.from({ length: LIMIT + 2 }, () => RawClient.connect(node.port)));
   const answers = await Promise.allSettled(clients.map((client, n) => client.command('SET', `k${n}`, 'v')));
   const served = clients.filter((_, n) => {

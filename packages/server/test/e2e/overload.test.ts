@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LedRing } from '../support/led-ring.ts';
+import { InProcessRing } from '../support/in-process-ring.ts';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { until } from '@torc/testkit/until';
@@ -12,7 +12,7 @@ import { until } from '@torc/testkit/until';
 const KEYS = 20;
 
 test('under overload, each counter equals the number of its INCRs that were not rejected', async () => {
-  await using ring = await LedRing.start({ latencyBudgetMs: 1 });
+  await using ring = await InProcessRing.start({ latencyBudgetMs: 1 });
   using client = await RawClient.connect(ring.port);
   const counts = Array.from({ length: KEYS }, () => 0);
   /**

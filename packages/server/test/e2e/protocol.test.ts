@@ -1,7 +1,7 @@
 /** Tests the protocol on a raw socket: inline commands, pipelines, RESP3 and binary keys. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { converse } from '@torc/testkit/clients/conversation';
+import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -103,7 +103,7 @@ describe('the protocol on a socket', () => {
     const two = await other.command('HELLO', '2');
     assert.ok(Array.isArray(two));
     assert.equal(two[two.findIndex((item) => textOf(item) === 'proto') + 1], 2);
-    const { answer } = await converse(
+    const { answer } = await exchangeRawBytes(
       torc.port,
       'HELLO 3\r\nGET no-such-key\r\nHELLO 2\r\nGET no-such-key\r\nQUIT\r\n',
     );

@@ -1,8 +1,8 @@
 /** Tests redis-cli against a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { cliLine, redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { redisCliOutput, redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -10,7 +10,7 @@ const everyByte = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 
 describe('redis-cli', { skip: redisCliMissing }, () => {
   let torc: TorcProcess;
-  const cli = (...args: string[]): Promise<string> => cliLine(torc.port, ...args);
+  const cli = (...args: string[]): Promise<string> => redisCliOutput(torc.port, ...args);
 
   before(async () => (torc = await TorcProcess.start()));
   after(() => torc.remove());
@@ -138,7 +138,7 @@ describe('redis-cli', { skip: redisCliMissing }, () => {
     assert.equal(await cli('ping'), 'PONG');
   });
 
-  test('INFO reports the process id', { skip: torcOnly }, async () => {
+  test('INFO reports the process id', { skip: skipUnlessTorc }, async () => {
     const info = await cli('info');
     assert.match(info, /^redis_version:7\.0\.15\r?$/m);
     assert.match(info, new RegExp(`^process_id:${torc.pid}\\r?$`, 'm'));

@@ -4,14 +4,14 @@ import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:chil
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisPy } from '@torc/testkit/clients/redis-py';
-import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 const script = fileURLToPath(new URL('../fixtures/redis-py.py', import.meta.url));
-const client = torcOnly === false ? redisPy() : { missing: torcOnly };
+const client = skipUnlessTorc === false ? redisPy() : { missing: skipUnlessTorc };
 const noPython = 'missing' in client && client.missing;
 const noBenchmark =
   spawnSync('redis-benchmark', ['--version']).status !== 0 && 'redis-benchmark is not installed (Debian: redis-tools)';
@@ -39,7 +39,7 @@ class Running {
   }
 }
 
-describe('third-party clients on a ring', { skip: torcOnly }, () => {
+describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => (ring = await TorcRing.start(3)));
   after(() => ring[Symbol.asyncDispose]());
@@ -72,7 +72,7 @@ describe('third-party clients on a ring', { skip: torcOnly }, () => {
     await ring.node(3).kill();
     await writes(400);
     await ring.node(3).restart();
-    await ring.sees(1, 3);
+    await ring.waitForNodesUp(1, 3);
     await writes(400);
     load.child.stdin.end('\n');
     await load.done();
@@ -81,17 +81,19 @@ describe('third-party clients on a ring', { skip: torcOnly }, () => {
     assert.ok(failed.length <= 40, failed.join('\n'));
   });
 
-  test('redis-benchmark keeps reading when a node is killed, and writes while it is down', { skip: noBenchmark }, async () => {
+  test('redis-benchmark keeps reading when a node is killed, and writes while it is down', {
+    skip: noBenchmark,
+  }, async () => {
     const port = String(ring.node(1).port);
     const load = (what: string, requests: number): Running =>
       new Running('redis-benchmark', ...`-p ${port} -t ${what} -n ${requests} -r 2000 -c 20 -P 4`.split(' '));
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
     await load('set', 10_000).done();
     // redis-benchmark exits on the first error reply.
     const reads = load('get', 1_000_000_000);
     await until('it reads', LIMIT_MS, () => (/GET: rps=[1-9]/.test(reads.output) ? true : undefined));
     await ring.node(2).kill();
-    await ring.failedOver();
+    await ring.waitForFailover();
     const from = reads.output.length;
     await until('it reads on', LIMIT_MS, () => {
       assert.equal(reads.child.exitCode, null, reads.output);
@@ -103,8 +105,10 @@ describe('third-party clients on a ring', { skip: torcOnly }, () => {
     await ring.node(2).restart();
   });
 
-  test('redis-benchmark finishes, or gets a server error, when a node is killed during writes', { skip: noBenchmark }, async () => {
-    await level(ring.nodes);
+  test('redis-benchmark finishes, or gets a server error, when a node is killed during writes', {
+    skip: noBenchmark,
+  }, async () => {
+    await waitUntilCaughtUp(ring.nodes);
     const port = String(ring.node(1).port);
     const writes = new Running('redis-benchmark', ...`-p ${port} -t set -n 40000 -r 2000 -c 20 -P 4`.split(' '));
     await until('it writes', LIMIT_MS, () => (/SET: rps=[1-9]/.test(writes.output) ? true : undefined));

@@ -4,9 +4,9 @@ import { cp, mkdtemp, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -35,7 +35,9 @@ describe('restart', () => {
     });
   }
 
-  test('startup rejects a log that was truncated after a clean stop, and suggests --salvage', { skip: torcOnly }, async () => {
+  test('startup rejects a log that was truncated after a clean stop, and suggests --salvage', {
+    skip: skipUnlessTorc,
+  }, async () => {
     using client = await RawClient.connect(torc.port);
     await client.command('SET', 'first', '1');
     await client.command('SET', 'last', '1');
@@ -46,7 +48,7 @@ describe('restart', () => {
       const logs = (await readdir(copy)).filter((name) => /^log-\d+$/.test(name)).sort();
       const log = join(copy, logs.at(-1) as string);
       await truncate(log, (await stat(log)).size - 40);
-      const said = await refusedStart(copy);
+      const said = await expectStartFailure(copy);
       assert.match(said, /log-\d+ is damaged at byte \d+: the segment had \d+ bytes at the last clean.*--salvage/);
     } finally {
       await rm(copy, { recursive: true });

@@ -1,13 +1,13 @@
 /** Tests ring databases that keep concurrent values as siblings, configured with `--bucket db1:siblings`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('concurrent writes are kept as siblings only in a siblings database, also after a restart', {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
 }, async () => {
   await using ring = await TorcRing.start(2, undefined, '--bucket', 'db1:siblings');
   const node = ring.node(1);
@@ -33,7 +33,7 @@ test('concurrent writes are kept as siblings only in a siblings database, also a
   );
   await node.stop();
   await node.restart();
-  await joined(node);
+  await waitUntilJoined(node);
   using client = await RawClient.connect(node.port);
   await client.command('SELECT', '1');
   assert.equal(((await client.command('TORC.GET', 'cart', 'LEVEL', 'one')) as readonly unknown[]).length - 1, 2);

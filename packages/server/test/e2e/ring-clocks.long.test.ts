@@ -1,8 +1,8 @@
 /** Tests that, when one node's clock is five seconds ahead, both that node and its peers log the difference. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { cliLine } from '@torc/testkit/clients/redis-cli';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { redisCliOutput } from '@torc/testkit/clients/redis-cli';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -10,7 +10,7 @@ import { until } from '@torc/testkit/until';
 const waitMs = 30_000;
 const AHEAD = 'if (process.argv.includes("n2")) { const now = Date.now; Date.now = () => now() + 5000; }';
 
-test('clock skew between members is reported in the log and in the status', { skip: torcOnly }, async () => {
+test('clock skew between members is reported in the log and in the status', { skip: skipUnlessTorc }, async () => {
   process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;
   await using ring = await TorcRing.start(2);
   delete process.env['NODE_OPTIONS'];
@@ -23,6 +23,6 @@ test('clock skew between members is reported in the log and in the status', { sk
   const [ahead, behind] = [await told(ring.node(1)), await told(ring.node(2))];
   assert.ok(ahead >= 1000 && ahead <= 5001, `${ahead} ms`);
   assert.ok(behind <= -1000 && behind >= -5001, `${behind} ms`);
-  const status = JSON.parse(await cliLine(ring.node(2).port, 'torc.status')) as { readonly timeMs: number };
+  const status = JSON.parse(await redisCliOutput(ring.node(2).port, 'torc.status')) as { readonly timeMs: number };
   assert.ok(status.timeMs >= Date.now(), 'the status has the time of the node');
 });

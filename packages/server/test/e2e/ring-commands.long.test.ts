@@ -5,8 +5,8 @@ import { Redis } from 'ioredis';
 import { keyArguments } from '@torc/commands/table/keys';
 import { argsFrom } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { EXAMPLES, expectedOutput } from '../command-table/command-examples.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { textOf } from '@torc/testkit/clients/reply-reader';
@@ -38,7 +38,7 @@ async function answersTo(port: number, input: string): Promise<string> {
 function inOneSlot(input: string): string {
   return input.replaceAll(/^(\w+).*/gm, (line, name: string) => {
     const words = line.split(' ');
-    const command = COMMANDS.named(name.toLowerCase());
+    const command = COMMANDS.findByName(name.toLowerCase());
     const keys = command === undefined ? [] : keyArguments(command, argsFrom(words));
     return words.map((word, at) => (keys.includes(at) ? `{slot}${word}` : word)).join(' ');
   });
@@ -48,18 +48,18 @@ function clientOf(port: number): Redis {
   return new Redis({ host: '127.0.0.1', port });
 }
 
-async function startLed(...flags: readonly string[]): Promise<TorcRing> {
+async function startRing(...flags: readonly string[]): Promise<TorcRing> {
   const ring = await TorcRing.start(3, () => '', ...flags);
-  await ring.balanced();
+  await ring.waitUntilBalanced();
   using client = await RawClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();
   assert.equal(await client.command('MSET', ...keys), 'OK');
   return ring;
 }
 
-describe('commands on a ring of three', { skip: torcOnly || redisCliMissing }, () => {
+describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await startLed('--enable-debug-command')));
+  before(async () => (ring = await startRing('--enable-debug-command')));
   after(() => ring[Symbol.asyncDispose]());
 
   for (const number of [1, 2, 3]) {
@@ -131,9 +131,11 @@ describe('commands on a ring of three', { skip: torcOnly || redisCliMissing }, (
   });
 });
 
-describe('a ring with --key-scope node and --multi-over-slots refuse', { skip: torcOnly || redisCliMissing }, () => {
+describe('a ring with --key-scope node and --multi-over-slots refuse', {
+  skip: skipUnlessTorc || redisCliMissing,
+}, () => {
   let ring: TorcRing;
-  before(async () => (ring = await startLed('--key-scope', 'node', '--multi-over-slots', 'refuse')));
+  before(async () => (ring = await startRing('--key-scope', 'node', '--multi-over-slots', 'refuse')));
   after(() => ring[Symbol.asyncDispose]());
 
   test('each node counts and lists only the keys that it leads, and the nodes together cover all', async () => {

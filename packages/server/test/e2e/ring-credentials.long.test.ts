@@ -6,12 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'node:test';
 import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
@@ -37,7 +37,9 @@ async function whileCounting({ port }: TorcProcess, work: () => Promise<void>): 
   await Promise.all([count(), work().finally(() => (state.isDone = true))]);
 }
 
-test('a ring moves from no credentials to a secret, a new secret, certificates and a new CA', { skip: torcOnly }, async () => {
+test('a ring moves from no credentials to a secret, a new secret, certificates and a new CA', {
+  skip: skipUnlessTorc,
+}, async () => {
   using authority = await TestAuthority.make();
   using next = await TestAuthority.make();
   await using ring = await TorcRing.start(3);
@@ -46,8 +48,8 @@ test('a ring moves from no credentials to a secret, a new secret, certificates a
     const node = ring.node(at + 1);
     await whileCounting(ring.node(((at + 1) % 3) + 1), async () => {
       await node.restartWith('--node', `n${at + 1}`, '--peers', ring.list, '--port', String(node.port), ...flags);
-      await joined(node);
-      await level(ring.nodes);
+      await waitUntilJoined(node);
+      await waitUntilCaughtUp(ring.nodes);
     });
   };
   const roll = async (flagsOf: (name: string, at: number) => readonly string[]): Promise<void> => {
@@ -92,7 +94,9 @@ test('a ring moves from no credentials to a secret, a new secret, certificates a
   await restart(2, tls(2));
 });
 
-test('nodes bootstrap a ring over their peer ports while clients need passwords and TLS', { skip: torcOnly }, async () => {
+test('nodes bootstrap a ring over their peer ports while clients need passwords and TLS', {
+  skip: skipUnlessTorc,
+}, async () => {
   using authority = await TestAuthority.make();
   const [one = 0, two = 0, three = 0, peerPort = 0] = await freePorts(4);
   const passwordFile = join(authority.folder, 'password');
@@ -112,10 +116,10 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
     `${peerPort}`,
   );
   await says(n1, /^torc forming/m);
-  const unproved = await refusedStart(join(authority.folder, 'data'), '--port', String(three), ...joins);
-  assert.match(unproved, /this ring requires peer authentication/);
+  const unauthenticated = await expectStartFailure(join(authority.folder, 'data'), '--port', String(three), ...joins);
+  assert.match(unauthenticated, /this ring requires peer authentication/);
   await using n2 = await TorcProcess.start(...(await flags('n2', two)), ...joins);
-  await Promise.all([joined(n1), joined(n2)]);
+  await Promise.all([waitUntilJoined(n1), waitUntilJoined(n2)]);
 
   const portsFor = async (client: RawClient): Promise<string> => {
     await client.command('AUTH', 'sesame');
@@ -129,16 +133,16 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
 
   // A node with a certificate becomes a member of the formed ring.
   await using n3 = await TorcProcess.start(...(await flags('n3', three)), ...joins);
-  await joined(n3);
+  await waitUntilJoined(n3);
   await until('it is named', LIMIT_MS, async () => (await portsFor(plain)).includes(`${three}`) || undefined);
 });
 
-test('a client password alone does not prevent nodes on loopback from joining', { skip: torcOnly }, async () => {
+test('a client password alone does not prevent nodes on loopback from joining', { skip: skipUnlessTorc }, async () => {
   using authority = await TestAuthority.make();
   const [one = 0, two = 0] = await freePorts(2);
   const password = ['--requirepass-file', authority.caFile];
   writeFileSync(authority.caFile, 'sesame');
   await using n1 = await TorcProcess.begin(...password, '--port', `${one}`, '--bootstrap', '--expect', '2');
   await using n2 = await TorcProcess.start(...password, '--port', `${two}`, '--join', `127.0.0.1:${one}`);
-  await Promise.all([joined(n1), joined(n2)]);
+  await Promise.all([waitUntilJoined(n1), waitUntilJoined(n2)]);
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { textOf } from '@torc/testkit/clients/reply-reader';
@@ -19,7 +19,7 @@ function dcOf(number: number): string {
   return DCS[Math.floor((number - 1) / 2)] as string;
 }
 
-describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
+describe('three data centres', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
   before(async () => (ring = await TorcRing.start(6, (number) => `/dc=${dcOf(number)}`)));
   after(() => ring[Symbol.asyncDispose]());
@@ -57,7 +57,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
 
   test('with one data centre down, local levels and quorum work, and each_quorum writes are rejected', async () => {
     await Promise.all(WEST.map((number) => ring.node(number).kill()));
-    for (const number of [1, 2, 3, 4]) await ring.sees(number, 4);
+    for (const number of [1, 2, 3, 4]) await ring.waitForNodesUp(number, 4);
     await at(1, 'local_quorum', 'local_quorum', async (ask) => {
       await setAll(ask, 'local', 'east');
       // The other node in this data centre sees the writes too, because the data centre's single copy has them.
@@ -65,7 +65,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
       await expectAll(ask, 'each', 'v');
     });
     // Wait for failover. Until then, a `quorum` write may be stored as a hint on two nodes of one data centre.
-    await ring.failedOver();
+    await ring.waitForFailover();
     await at(3, 'quorum', 'quorum', async (ask) => {
       await setAll(ask, 'most', 'two of three');
       await at(2, 'local_one', 'quorum', (other) => expectAll(other, 'most', 'two of three'));
@@ -80,8 +80,8 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
 
   test('a data centre that returns catches up, and each_quorum writes succeed again', async () => {
     await Promise.all(WEST.map((number) => ring.node(number).restart()));
-    for (const number of [1, 2, 3, 4, 5, 6]) await ring.sees(number, 6);
-    await ring.balanced();
+    for (const number of [1, 2, 3, 4, 5, 6]) await ring.waitForNodesUp(number, 6);
+    await ring.waitUntilBalanced();
     // These keys were written at `quorum`, so a `quorum` read through any node sees them at once.
     await at(5, 'quorum', 'quorum', (ask) => expectAll(ask, 'most', 'two of three'));
     await at(6, 'each_quorum', 'each_quorum', async (ask) => {

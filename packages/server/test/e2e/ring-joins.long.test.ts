@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { refusedStart } from '@torc/testkit/processes/refused-start';
-import { joined, level } from '@torc/testkit/processes/torc-ring';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 function founds(port: number, expect: number): string[] {
@@ -34,7 +34,7 @@ function joins(port: number, asked: number, ...flags: readonly string[]): string
   return ['--port', String(port), '--join', `127.0.0.1:${asked}`, ...flags];
 }
 
-describe('a ring formed with --join', { skip: torcOnly || redisCliMissing }, () => {
+describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing }, () => {
   const started: TorcProcess[] = [];
   /** Nodes n1 to n4, which the first test starts. */
   let members: readonly [TorcProcess, TorcProcess, TorcProcess, TorcProcess];
@@ -51,19 +51,19 @@ describe('a ring formed with --join', { skip: torcOnly || redisCliMissing }, () 
     // Start the nodes in reverse order, so that each one's join address is not listening yet.
     const third = await begin(...joins(three, two, '--node', 'n3', '--rack', 'r3'));
     const second = await begin(...joins(two, one, '--node', 'n2', '--weight', '2'));
-    await third.says(/is also waiting to join, and is not bootstrapping/);
+    await third.waitForOutput(/is also waiting to join, and is not bootstrapping/);
     const founder = await begin(...founds(one, 4));
-    await founder.says(/"founder-asked","peer":"n2"/);
-    await founder.says(/"founder-asked","peer":"n3"/);
-    assert.match(await cliLine(one, 'get', 'a'), /^LOADING .*a ring of 4 nodes, 3 present so far/);
-    assert.match(await cliLine(three, 'set', 'a', '1'), /^LOADING this node is not in a cluster yet/);
+    await founder.waitForOutput(/"founder-asked","peer":"n2"/);
+    await founder.waitForOutput(/"founder-asked","peer":"n3"/);
+    assert.match(await redisCliOutput(one, 'get', 'a'), /^LOADING .*a ring of 4 nodes, 3 present so far/);
+    assert.match(await redisCliOutput(three, 'set', 'a', '1'), /^LOADING this node is not in a cluster yet/);
 
     await Promise.all([founder.kill(), third.kill()]);
     const fourth = await begin(...joins(late, three, '--node', 'n4'));
-    await Promise.all([founder.beginAgain(), third.beginAgain()]);
+    await Promise.all([founder.beginRestart(), third.beginRestart()]);
     members = [founder, second, third, fourth];
     await Promise.all(members.map((node) => node.ready()));
-    await Promise.all(members.map((node) => joined(node)));
+    await Promise.all(members.map((node) => waitUntilJoined(node)));
     const lists = await Promise.all(members.map((node) => readFile(join(node.folder, 'cluster/members'), 'utf8')));
     const listed = lists.map((list) => list.match(/^member .*$/gm)?.join('\n'));
     assert.match(
@@ -71,13 +71,13 @@ describe('a ring formed with --join', { skip: torcOnly || redisCliMissing }, () 
       /^member n1=.*\/dc=east\/.*\nmember n2=.*\/weight=2\nmember n3=.*\/rack=r3\/.*\nmember n4=/,
     );
     assert.equal(new Set(listed).size, 1);
-    assert.equal(await cliLine(two, 'set', 'a', '1'), 'OK');
-    for (const port of [one, three, late]) assert.equal(await cliLine(port, 'get', 'a'), '1');
+    assert.equal(await redisCliOutput(two, 'set', 'a', '1'), 'OK');
+    for (const port of [one, three, late]) assert.equal(await redisCliOutput(port, 'get', 'a'), '1');
 
     const folder = await mkdtemp(join(tmpdir(), 'torc-late-'));
     const [fifth = 0] = await freePorts(1);
     assert.match(
-      await refusedStart(folder, ...joins(fifth, two, '--node', 'n3')),
+      await expectStartFailure(folder, ...joins(fifth, two, '--node', 'n3')),
       /n3 is registered as n3=.*choose another/,
     );
     await rm(folder, { recursive: true });
@@ -89,17 +89,17 @@ describe('a ring formed with --join', { skip: torcOnly || redisCliMissing }, () 
     await Promise.all([founder.kill(), second.kill(), third.kill()]);
     await third.restart();
     await Promise.all([founder.restart(), second.restart()]);
-    for (const node of [founder, second, third]) await joined(node);
-    assert.equal(await cliLine(third.port, 'get', 'a'), '1');
+    for (const node of [founder, second, third]) await waitUntilJoined(node);
+    assert.equal(await redisCliOutput(third.port, 'get', 'a'), '1');
 
     const { folder, port } = fourth;
     await fourth.kill();
     await rm(folder, { recursive: true });
     await fourth.restart();
-    await joined(fourth);
+    await waitUntilJoined(fourth);
     // Wait for the rebuild. The next test wipes another disk, and two non-voting replicas would leave no majority.
-    await level(members);
-    assert.equal(await cliLine(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
+    await waitUntilCaughtUp(members);
+    assert.equal(await redisCliOutput(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
   });
 
   test('a bootstrap node that lost its disk refuses to create a second cluster', async () => {
@@ -107,25 +107,25 @@ describe('a ring formed with --join', { skip: torcOnly || redisCliMissing }, () 
     const { folder, port } = founder;
     await founder.kill();
     await rm(folder, { recursive: true });
-    const said = await refusedStart(folder, ...founds(port, 4));
+    const said = await expectStartFailure(folder, ...founds(port, 4));
     assert.match(said, /node n[234] of the existing cluster torc-[\da-f]{16} expects a member.*--join/);
     const again = await begin(...joins(port, second.port, '--node', 'n1', '--dc', 'east'));
     await again.ready();
-    await joined(again);
-    assert.equal(await cliLine(port, 'get', 'a'), '1');
+    await waitUntilJoined(again);
+    assert.equal(await redisCliOutput(port, 'get', 'a'), '1');
   });
 
   test('a node that waits to join stops cleanly, and a standalone directory cannot join', async () => {
     const [port = 0, nobody = 0] = await freePorts(2);
     const node = await begin(...joins(port, nobody));
-    await node.says(/nothing is listening on/);
+    await node.waitForOutput(/nothing is listening on/);
     assert.equal(await node.stop(), 0);
-    const alone = await TorcProcess.start();
-    await alone.stop();
+    const standalone = await TorcProcess.start();
+    await standalone.stop();
     assert.match(
-      await refusedStart(alone.folder, ...joins(port, nobody)),
+      await expectStartFailure(standalone.folder, ...joins(port, nobody)),
       /standalone node: a new member needs an empty directory/,
     );
-    await alone.remove();
+    await standalone.remove();
   });
 });

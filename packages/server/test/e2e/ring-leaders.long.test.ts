@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
-import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const ELECTED_MS = 60_000;
@@ -15,14 +15,14 @@ const KEYS = 8;
 const keyOf = (n: number): string => `counter-${n}`;
 
 /** Waits until every partition that the test uses has a leader. */
-async function led(client: RawClient): Promise<void> {
+async function waitForLeaders(client: RawClient): Promise<void> {
   await until('every key has a leader', ELECTED_MS, async () => {
     const replies = await Promise.all(Array.from({ length: KEYS }, (_, n) => client.command('INCRBY', keyOf(n), '0')));
     return replies.every((reply) => typeof reply === 'number') ? true : undefined;
   });
 }
 
-describe('a ring whose nodes die and restart', { skip: torcOnly }, () => {
+describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
     ring = await TorcRing.start(3);
@@ -34,7 +34,7 @@ describe('a ring whose nodes die and restart', { skip: torcOnly }, () => {
   test("a read after the leader's lease has expired gets exactly one correct reply", async () => {
     for (const port of ring.ports) {
       using client = await RawClient.connect(port);
-      await led(client);
+      await waitForLeaders(client);
       for (let n = 0; n < KEYS; n += 1) await client.command('SET', `read-${n}`, String(n));
       // Nothing is written for so long that every lease has run out.
       await sleep(2 * LEADER_OPTIONS.leaseMs);
@@ -49,7 +49,7 @@ describe('a ring whose nodes die and restart', { skip: torcOnly }, () => {
 
   test('no increment is lost or applied twice while nodes die and return', async () => {
     using client = await RawClient.connect(ring.node(1).port);
-    await led(client);
+    await waitForLeaders(client);
     const acknowledged = new Array<number>(KEYS).fill(0);
     const unknown = new Array<number>(KEYS).fill(0);
     let isOver = false;
@@ -65,12 +65,12 @@ describe('a ring whose nodes die and restart', { skip: torcOnly }, () => {
     for (const number of [2, 3]) {
       const node = ring.node(number);
       await node.kill();
-      await led(client);
+      await waitForLeaders(client);
       await node.restart();
-      await joined(node);
-      await ring.sees(1, 3);
+      await waitUntilJoined(node);
+      await ring.waitForNodesUp(1, 3);
       using back = await RawClient.connect(node.port);
-      await led(back);
+      await waitForLeaders(back);
     }
     isOver = true;
     await Promise.all(counting);
@@ -86,12 +86,12 @@ describe('a ring whose nodes die and restart', { skip: torcOnly }, () => {
     let rounds = 0;
     for (const [at, node] of ring.nodes.entries()) {
       using client = await RawClient.connect(ring.node(((at + 1) % 3) + 1).port);
-      await level(ring.nodes);
+      await waitUntilCaughtUp(ring.nodes);
       let isBack = false;
       const restart = async (): Promise<void> => {
         await node.stop();
         await node.restart();
-        await joined(node);
+        await waitUntilJoined(node);
       };
       const serve = async (): Promise<void> => {
         while (!isBack) {

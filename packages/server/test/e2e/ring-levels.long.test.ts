@@ -1,10 +1,10 @@
 /** Tests consistency levels on a ring of three processes: with all nodes up, with a majority, and with one node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
-import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
@@ -25,7 +25,9 @@ async function eventually(client: RawClient, line: string, reply: string): Promi
   await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply || undefined);
 }
 
-test('a write at level one is immediately visible through the same node, also to INCR', { skip: torcOnly }, async () => {
+test('a write at level one is immediately visible through the same node, also to INCR', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using ring = await TorcRing.start(3);
   for (const port of ring.ports) {
     using client = await RawClient.connect(port);
@@ -46,12 +48,14 @@ test('a write at level one is immediately visible through the same node, also to
   }
 });
 
-test('without a majority the last node accepts blind writes, which survive its crash', { skip: torcOnly }, async () => {
+test('without a majority the last node accepts blind writes, which survive its crash', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using ring = await TorcRing.start(3);
   using client = await RawClient.connect(ring.node(1).port);
   await expect(client, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
   await ring.node(2).kill();
-  await ring.failedOver();
+  await ring.waitForFailover();
   await expect(
     client,
     ['SET refused 1', '-UNAVAILABLE'],
@@ -59,7 +63,7 @@ test('without a majority the last node accepts blind writes, which survive its c
     ['INCR n', '1'],
   );
   await ring.node(3).kill();
-  await ring.sees(1, 1);
+  await ring.waitForNodesUp(1, 1);
   await expect(
     client,
     ['GET kept', '1'],
@@ -75,23 +79,23 @@ test('without a majority the last node accepts blind writes, which survive its c
   );
   const all = ['MGET kept gone changed {t}a {t}b timed n refused', '1,null,4,5,6,seven,1,null'] as const;
   await ring.node(1).kill();
-  await ring.node(1).beginAgain();
+  await ring.node(1).beginRestart();
   await ring.node(1).listening();
   using again = await RawClient.connect(ring.node(1).port);
   await eventually(again, ...all);
   await Promise.all([2, 3].map((number) => ring.node(number).restart()));
-  await joined(ring.node(2));
+  await waitUntilJoined(ring.node(2));
   using other = await RawClient.connect(ring.node(2).port);
   await expect(other, ['TORC.LEVEL READ strict', 'read,strict,write,quorum']);
   await eventually(other, ...all);
   assert.ok(Number(await ask(other, 'TTL timed')) > 0);
 });
 
-test('with --without-majority refuse, the last node serves only level one', { skip: torcOnly }, async () => {
+test('with --without-majority refuse, the last node serves only level one', { skip: skipUnlessTorc }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--without-majority', 'refuse');
   using client = await RawClient.connect(ring.node(1).port);
   await Promise.all([2, 3].map((number) => ring.node(number).kill()));
-  await ring.sees(1, 1);
+  await ring.waitForNodesUp(1, 1);
   await expect(
     client,
     ['SET k 1', '-UNAVAILABLE'],

@@ -4,25 +4,28 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freeRow } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { say } from '@torc/testkit/clients/user-talk';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 
-test('the first member of a new ring reports ready only after the others have started', { skip: torcOnly, timeout: 300_000 }, async () => {
-  const first = await freeRow(2);
+test('the first member of a new ring reports ready only after the others have started', {
+  skip: skipUnlessTorc,
+  timeout: 300_000,
+}, async () => {
+  const first = await freePortRange(2);
   const list = `n1=127.0.0.1:${first + 10_000},n2=127.0.0.1:${first + 10_001}`;
   const begin = (name: string, port: number): Promise<TorcProcess> =>
     TorcProcess.begin('--bootstrap', '--node', name, '--peers', list, '--port', String(port));
   await using n1 = await begin('n1', first);
   await n1.listening();
   using client = await RawClient.connect(first);
-  assert.equal(await say(client, 'PING'), 'PONG');
-  assert.match(await say(client, 'INCR early'), /^-UNAVAILABLE/);
+  assert.equal(await sendCommandLine(client, 'PING'), 'PONG');
+  assert.match(await sendCommandLine(client, 'INCR early'), /^-UNAVAILABLE/);
   assert.doesNotMatch(n1.output, /^torc ready/m);
 
   await using n2 = await begin('n2', first + 1);
   await Promise.all([n1.ready(), n2.ready()]);
-  assert.equal(await say(client, 'SET a 1'), 'OK');
+  assert.equal(await sendCommandLine(client, 'SET a 1'), 'OK');
 });

@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { level, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilCaughtUp, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
@@ -18,7 +18,7 @@ function textOf(reply: unknown): string {
   return String(reply);
 }
 
-describe('a ring of three', { skip: torcOnly }, () => {
+describe('a ring of three', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
 
   /**
@@ -35,7 +35,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
 
   before(async () => {
     ring = await TorcRing.start(3, () => '', '--salvage', '--memtable', String(4 * MIB));
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
   });
   after(() => ring[Symbol.asyncDispose]());
 
@@ -48,7 +48,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
     const [code] = await Promise.all([ring.node(2).stop(), ...KEYS.slice(0, 12).map(count)]);
     assert.equal(code, 0);
     await ring.node(2).restart();
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
   });
 
   test('a follower that stalls during writes catches up', async () => {
@@ -76,7 +76,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
     await ring.node(3).kill();
     rmSync(ring.node(3).folder, { recursive: true });
     await ring.node(3).restart();
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
     await assertHeld(3);
   });
 
@@ -89,7 +89,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
       if (bytes.length > 108) writeFileSync(join(folder, name), bytes.fill(0xaa, 100, 108));
     }
     await ring.node(3).restart();
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
     const { ring: seen } = await statusOf(ring.node(3));
     assert.ok(seen !== undefined && seen.epoch > epoch && (seen.exchanges['complete'] ?? 0) >= seen.partitions);
     await assertHeld(3);
@@ -104,14 +104,14 @@ describe('a ring of three', { skip: torcOnly }, () => {
       if (at > MIB / 4) writeFileSync(join(folder, name), bytes.fill(0, at, at + 8));
     }
     await ring.node(2).restart();
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
     await assertHeld(2);
     await until(
       'a partition was copied',
       LIMIT_MS,
       async () => (await statusOf(ring.node(2))).ring?.exchanges['complete'],
     );
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
     await assertHeld(2);
   });
 });

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -29,19 +29,19 @@ async function inFolder(work: (folder: string) => Promise<void>): Promise<void> 
   }
 }
 
-describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
+describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
   before(async () => (ring = await TorcRing.start(3)));
   after(() => ring[Symbol.asyncDispose]());
 
   test('nodes that start together form one cluster, and a duplicate node fails on its ports', async () => {
-    const ids = await Promise.all(ring.ports.map((port) => cliLine(port, 'cluster', 'info')));
+    const ids = await Promise.all(ring.ports.map((port) => redisCliOutput(port, 'cluster', 'info')));
     const [one, ...others] = ids.map((info) => /torc_cluster_id:(\S+)/.exec(info)?.[1]);
     assert.match(one ?? '', /^torc-[\da-f]{16}$/);
     assert.deepEqual(others, [one, one]);
     await inFolder(async (folder) => {
       assert.match(
-        await refusedStart(folder, ...flagsOf('n1', ring.list, ring.node(1).port)),
+        await expectStartFailure(folder, ...flagsOf('n1', ring.list, ring.node(1).port)),
         /port \d+ or \d+ is taken/,
       );
     });
@@ -50,32 +50,32 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
   test("a member's directory is refused to a standalone node and to another node name", async () => {
     const node = ring.node(3);
     const { folder } = node;
-    await cliLine(node.port, 'set', 'a', '1');
+    await redisCliOutput(node.port, 'set', 'a', '1');
     await node.stop();
-    assert.match(await refusedStart(folder), /belongs to node n3 of cluster torc-/);
+    assert.match(await expectStartFailure(folder), /belongs to node n3 of cluster torc-/);
     const [peer, resp] = await freePorts(2);
     const list = `other=127.0.0.1:${peer}/resp=${resp}`;
     assert.match(
-      await refusedStart(folder, '--bootstrap', ...flagsOf('other', list, resp ?? 0)),
+      await expectStartFailure(folder, '--bootstrap', ...flagsOf('other', list, resp ?? 0)),
       /belongs to node n3, not to other/,
     );
     await node.restart();
-    await joined(node);
-    assert.equal(await cliLine(node.port, 'get', 'a'), '1');
+    await waitUntilJoined(node);
+    assert.equal(await redisCliOutput(node.port, 'get', 'a'), '1');
   });
 
   test('a standalone directory cannot start as a member, and an empty one needs --bootstrap', async () => {
     const [peer, resp = 0] = await freePorts(2);
     const list = `n1=127.0.0.1:${peer}/resp=${resp}`;
-    const alone = await TorcProcess.start();
-    await alone.stop();
+    const standalone = await TorcProcess.start();
+    await standalone.stop();
     assert.match(
-      await refusedStart(alone.folder, '--bootstrap', ...flagsOf('n1', list, resp)),
+      await expectStartFailure(standalone.folder, '--bootstrap', ...flagsOf('n1', list, resp)),
       /data of a standalone node/,
     );
-    await alone.remove();
+    await standalone.remove();
     await inFolder(async (folder) => {
-      assert.match(await refusedStart(folder, ...flagsOf('n1', list, resp)), /--bootstrap/);
+      assert.match(await expectStartFailure(folder, ...flagsOf('n1', list, resp)), /--bootstrap/);
     });
   });
 
@@ -84,19 +84,19 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     // The foreign node's peer list names this ring's first node as its second member.
     const [first = ''] = ring.list.split(',');
     const list = `n3=127.0.0.1:${peer}/resp=${resp},${first}`;
-    await using stranger = await TorcProcess.start('--bootstrap', ...flagsOf('n3', list, resp));
+    await using foreignNode = await TorcProcess.start('--bootstrap', ...flagsOf('n3', list, resp));
     await until('it is refused', LIMIT_MS, () => (/another-cluster/.test(ring.node(1).output) ? true : undefined));
-    assert.ok(!/torc joined/.test(stranger.output));
-    assert.equal(await cliLine(ring.node(2).port, 'set', 'a', '1'), 'OK');
-    assert.match(await cliLine(stranger.port, 'set', 'a', '2'), /UNAVAILABLE|UNKNOWN|TIMEOUT/);
-    assert.equal(await cliLine(ring.node(1).port, 'get', 'a'), '1');
+    assert.ok(!/torc joined/.test(foreignNode.output));
+    assert.equal(await redisCliOutput(ring.node(2).port, 'set', 'a', '1'), 'OK');
+    assert.match(await redisCliOutput(foreignNode.port, 'set', 'a', '2'), /UNAVAILABLE|UNKNOWN|TIMEOUT/);
+    assert.equal(await redisCliOutput(ring.node(1).port, 'get', 'a'), '1');
   });
 
   test('a hung peer blocks neither requests nor shutdown', async () => {
     process.kill(ring.node(3).pid, 'SIGSTOP');
     try {
-      await ring.sees(1, 2);
-      for (let n = 0; n < 20; n += 1) assert.equal(await cliLine(ring.node(1).port, 'set', `k${n}`, '1'), 'OK');
+      await ring.waitForNodesUp(1, 2);
+      for (let n = 0; n < 20; n += 1) assert.equal(await redisCliOutput(ring.node(1).port, 'set', `k${n}`, '1'), 'OK');
       const begunMs = performance.now();
       assert.equal(await ring.node(1).stop(), 0);
       assert.ok(performance.now() - begunMs < 9000, `${Math.round(performance.now() - begunMs)} ms`);
@@ -104,47 +104,47 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
       process.kill(ring.node(3).pid, 'SIGCONT');
     }
     await ring.node(1).restart();
-    await level(ring.nodes);
-    assert.equal(await cliLine(ring.node(3).port, 'get', 'k7'), '1');
+    await waitUntilCaughtUp(ring.nodes);
+    assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'k7'), '1');
   });
 
   test('a strict write without enough acknowledgements returns UNKNOWN with its id, and can be retried', async () => {
     const others = [ring.node(2), ring.node(3)];
     using client = await RawClient.connect(ring.node(1).port);
     const put = async (): Promise<string> => textOf(await client.command('torc.put', 'k', 'v', 'id', 'order-7'));
-    await ring.balanced();
+    await ring.waitUntilBalanced();
     await client.command('torc.level', 'write', 'strict');
     assert.equal(await client.command('set', 'k', 'before'), 'OK');
     try {
       for (const { pid } of others) process.kill(pid, 'SIGSTOP');
       // Write immediately. No peer has been marked down yet, so the write starts and its outcome is unknown.
       assert.match(await put(), /^UNKNOWN id=order-7 /, 'the third outcome');
-      await ring.sees(1, 1);
+      await ring.waitForNodesUp(1, 1);
       assert.match(textOf(await client.command('set', 'k', 'x')), /^UNAVAILABLE /);
     } finally {
       for (const { pid } of others) process.kill(pid, 'SIGCONT');
     }
-    await ring.sees(1, 3);
+    await ring.waitForNodesUp(1, 3);
     const repeated = await until('the key has a leader again', LIMIT_MS, async () => {
       const reply = await put();
       return /^(UNKNOWN id=order-7|UNAVAILABLE) /.test(reply) ? undefined : reply;
     });
     assert.match(repeated, /^\[dot, n[123]:\d+, homes, \[/);
-    for (const port of ring.ports) assert.equal(await cliLine(port, 'get', 'k'), 'v');
+    for (const port of ring.ports) assert.equal(await redisCliOutput(port, 'get', 'k'), 'v');
   });
 
   test('a node that is killed and restarted rejoins with a higher boot number', async () => {
     await ring.node(3).kill();
-    await ring.failedOver();
-    assert.equal(await cliLine(ring.node(1).port, 'set', 'late', '1'), 'OK');
+    await ring.waitForFailover();
+    assert.equal(await redisCliOutput(ring.node(1).port, 'set', 'late', '1'), 'OK');
     await ring.node(3).restart();
-    await joined(ring.node(3));
-    assert.match(await cliLine(ring.node(3).port, 'info', 'torc'), /torc_boot:3\r?\n/);
+    await waitUntilJoined(ring.node(3));
+    assert.match(await redisCliOutput(ring.node(3).port, 'info', 'torc'), /torc_boot:3\r?\n/);
     await inFolder(async (folder) => {
       await cp(ring.node(3).folder, join(folder, 'copy'), { recursive: true });
       const flags = flagsOf('n3', ring.list, ring.node(3).port);
-      assert.match(await refusedStart(join(folder, 'copy'), ...flags), /is taken|in use/);
+      assert.match(await expectStartFailure(join(folder, 'copy'), ...flags), /is taken|in use/);
     });
-    assert.equal(await cliLine(ring.node(3).port, 'get', 'late'), '1');
+    assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'late'), '1');
   });
 });

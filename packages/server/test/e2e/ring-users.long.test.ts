@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { canLogIn, loggedIn, say, SecretFiles } from '@torc/testkit/clients/user-talk';
+import { canLogIn, connectAndLogIn, sendCommandLine, SecretFiles } from '@torc/testkit/clients/acl-client';
 
 const LIMIT_MS = 60_000;
 const KEYS = Array.from({ length: 12 }, (_, at) => `app:${at}`);
 
-describe('a ring of three with a password', { skip: torcOnly }, () => {
+describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
   const files = new SecretFiles();
   let ring: TorcRing;
   before(async () => {
@@ -24,8 +24,8 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
   });
 
   async function asAdmin(number: number, line: string): Promise<string> {
-    using admin = await loggedIn(ring.node(number).port, 'admin');
-    return await say(admin, line);
+    using admin = await connectAndLogIn(ring.node(number).port, 'admin');
+    return await sendCommandLine(admin, line);
   }
 
   const everywhere = (login: string): Promise<boolean[]> =>
@@ -39,25 +39,25 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
   test('permissions apply to forwarded commands, transactions and ring-wide scans', async () => {
     const pairs = KEYS.map((key) => `${key} 1 other:${key} 1`).join(' ');
     await until('leaders', LIMIT_MS, async () => (await asAdmin(1, `MSET ${pairs}`)) === 'OK' || undefined);
-    using app = await loggedIn(ring.node(2).port, 'app one');
+    using app = await connectAndLogIn(ring.node(2).port, 'app one');
     for (const key of KEYS) {
-      assert.equal(await say(app, `GET ${key}`), '1');
-      assert.match(await say(app, `DEL ${key} other:${key}`), /^-NOPERM/);
+      assert.equal(await sendCommandLine(app, `GET ${key}`), '1');
+      assert.match(await sendCommandLine(app, `DEL ${key} other:${key}`), /^-NOPERM/);
     }
-    assert.deepEqual((await say(app, 'KEYS *')).split(' ').sort(), KEYS.toSorted());
-    assert.doesNotMatch(await say(app, 'SCAN 0 COUNT 1000'), /other/);
-    assert.match(await say(app, 'FLUSHALL'), /^-NOPERM/);
-    for (const line of ['MULTI', 'SET app:0 2']) await say(app, line);
+    assert.deepEqual((await sendCommandLine(app, 'KEYS *')).split(' ').sort(), KEYS.toSorted());
+    assert.doesNotMatch(await sendCommandLine(app, 'SCAN 0 COUNT 1000'), /other/);
+    assert.match(await sendCommandLine(app, 'FLUSHALL'), /^-NOPERM/);
+    for (const line of ['MULTI', 'SET app:0 2']) await sendCommandLine(app, line);
     await asAdmin(3, 'ACL SETUSER app -set');
-    assert.match(await say(app, 'EXEC'), /^-EXECABORT .*NOPERM/);
-    assert.equal(await say(app, 'GET app:0'), '1');
+    assert.match(await sendCommandLine(app, 'EXEC'), /^-EXECABORT .*NOPERM/);
+    assert.equal(await sendCommandLine(app, 'GET app:0'), '1');
   });
 
   test('a user who deletes itself gets the reply, and is disconnected at every node', async () => {
     await asAdmin(1, 'ACL SETUSER brief on >b ~* +@all');
-    using here = await loggedIn(ring.node(1).port, 'brief b');
-    using there = await loggedIn(ring.node(2).port, 'brief b');
-    assert.equal(await say(here, 'ACL DELUSER brief'), '1');
+    using here = await connectAndLogIn(ring.node(1).port, 'brief b');
+    using there = await connectAndLogIn(ring.node(2).port, 'brief b');
+    assert.equal(await sendCommandLine(here, 'ACL DELUSER brief'), '1');
     await Promise.all([here.closed, there.closed]);
   });
 
@@ -74,7 +74,7 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
 
   test('an isolated node still checks passwords, and its user changes reach its peers later', async () => {
     await Promise.all(ring.nodes.map((node) => node.kill()));
-    await ring.node(3).beginAgain();
+    await ring.node(3).beginRestart();
     await ring.node(3).listening();
     assert.deepEqual(
       [await canLogIn(ring.node(3).port, 'app two'), await canLogIn(ring.node(3).port, 'app one')],
@@ -82,7 +82,7 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
     );
     assert.equal(await asAdmin(3, 'ACL SETUSER app off'), 'OK');
     await Promise.all([1, 2].map((number) => ring.node(number).restart()));
-    await Promise.all(ring.nodes.map(joined));
+    await Promise.all(ring.nodes.map(waitUntilJoined));
     await until('the change', LIMIT_MS, async () => !(await everywhere('app two')).includes(true) || undefined);
   });
 });

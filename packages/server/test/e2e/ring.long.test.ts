@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
-import { converse } from '@torc/testkit/clients/conversation';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
@@ -31,7 +31,7 @@ const BAD_INPUT: readonly (readonly [string, RegExp])[] = [
   ['cluster meet', /CLUSTER HELP/],
 ];
 
-describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () => {
+describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing }, () => {
   let ring: TorcRing;
   const ends: (() => void)[] = [];
 
@@ -200,7 +200,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     await other.select(5);
     assert.equal(await other.dbsize(), 450);
     assert.equal((await other.keys('w1*')).length, 111);
-    const slot = Number(await cliLine(ring.node(1).port, 'cluster', 'keyslot', '{slot}'));
+    const slot = Number(await redisCliOutput(ring.node(1).port, 'cluster', 'keyslot', '{slot}'));
     assert.equal(await other.cluster('COUNTKEYSINSLOT', slot), 50);
     assert.equal(((await other.call('cluster', 'getkeysinslot', slot, 7)) as string[]).length, 7);
     // Commands pipelined after FLUSHDB wait for it to finish, so the flush does not delete the new key.
@@ -225,12 +225,12 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
       'a master and two replicas',
     );
     const port = ring.node(2).port;
-    assert.equal(await cliLine(port, 'cluster', 'keyslot', '{user}:1'), '5474');
-    const nodes = (await cliLine(port, 'cluster', 'nodes')).trim().split('\n');
+    assert.equal(await redisCliOutput(port, 'cluster', 'keyslot', '{user}:1'), '5474');
+    const nodes = (await redisCliOutput(port, 'cluster', 'nodes')).trim().split('\n');
     assert.equal(nodes.length, 3);
     assert.match(
       nodes.find((line) => line.includes('myself')) ?? '',
-      new RegExp(`^${await cliLine(port, 'cluster', 'myid')} `),
+      new RegExp(`^${await redisCliOutput(port, 'cluster', 'myid')} `),
     );
 
     const io = new Cluster([{ host: '127.0.0.1', port }]);
@@ -273,12 +273,12 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
       /cluster_enabled:1\r\ncluster_state:ok\r\n(?:.*\r\n)*torc_nodes_up:3\r\n/,
     );
     redis.destroy();
-    assert.match(await cliLine(ring.node(3).port, 'cluster', 'info'), /cluster_state:ok/);
+    assert.match(await redisCliOutput(ring.node(3).port, 'cluster', 'info'), /cluster_state:ok/);
   });
 
   test('a client that half-closes right after a pipeline gets all its replies', async () => {
     const asked = 'SET half 1\r\nGET half\r\nPING\r\nHELLO 9\r\nGET half\r\n';
-    const { answer, ended } = await converse(ring.node(2).port, asked, { halfClose: true });
+    const { answer, ended } = await exchangeRawBytes(ring.node(2).port, asked, { halfClose: true });
     assert.equal(ended, 'closed');
     assert.equal(answer, '+OK\r\n$1\r\n1\r\n+PONG\r\n-NOPROTO unsupported protocol version\r\n$1\r\n1\r\n');
   });
@@ -288,7 +288,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
       'SET quiet 1\r\nCLIENT REPLY SKIP\r\nSET quiet 2\r\nGET quiet\r\n',
       'CLIENT REPLY OFF\r\nSET quiet 3\r\nGET quiet\r\nCLIENT REPLY ON\r\nGET quiet\r\nDBSIZE x\r\n',
     ];
-    const { answer } = await converse(ring.node(1).port, asked.join(''), { halfClose: true });
+    const { answer } = await exchangeRawBytes(ring.node(1).port, asked.join(''), { halfClose: true });
     const wrong = "-ERR wrong number of arguments for 'dbsize' command\r\n";
     assert.equal(answer, `+OK\r\n$1\r\n2\r\n+OK\r\n$1\r\n3\r\n${wrong}`);
   });
@@ -315,7 +315,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     await until('some writes', LIMIT_MS, () => (written.size > 200 ? true : undefined));
     await ring.node(2).kill();
     const before = written.size;
-    await ring.failedOver();
+    await ring.waitForFailover();
     await until('writes go on', LIMIT_MS, () =>
       written.size > before + 100 || written.size === 800 ? true : undefined,
     );
@@ -338,8 +338,8 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
       'a node that is down is no master',
     );
     await ring.node(2).restart();
-    await joined(ring.node(2));
-    await ring.sees(1, 3);
+    await waitUntilJoined(ring.node(2));
+    await ring.waitForNodesUp(1, 3);
     stop = true;
     await Promise.all(loads);
     assert.ok(unsure.length < written.size, `${unsure.length} of ${written.size} are unsure`);

@@ -7,22 +7,22 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
-import { partitionOf, positionOf } from '@torc/base/position';
+import { partitionOf, ringPositionOf } from '@torc/base/position';
 import { SimRandom } from '@torc/sim/random';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, textOf } from '@torc/testkit/clients/reply-reader';
 import { NemesisClient } from '@torc/testkit/nemesis/client';
-import { countUnswept, judgeKeys } from '@torc/testkit/nemesis/judge';
+import { countUndeletedExpiredKeys, checkAllKeys } from '@torc/testkit/nemesis/final-check';
 import { isViolation } from '@torc/testkit/nemesis/key-history';
 import { NemesisLoad, SIBLINGS_DB } from '@torc/testkit/nemesis/load';
-import { leaderMix, strictMix } from '@torc/testkit/nemesis/mixes';
-import { judgeHistories, OrderedLoad } from '@torc/testkit/nemesis/ordered-load';
+import { leaderOnlyMix, strictLevelMix } from '@torc/testkit/nemesis/command-mixes';
+import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
 import { QueueLoad } from '@torc/testkit/nemesis/queue-load';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { installRelease } from '@torc/testkit/processes/release';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const RELEASES = [
@@ -45,7 +45,7 @@ class Loads implements AsyncDisposable {
   readonly #ports: readonly number[];
   readonly #random = new SimRandom(seed);
   readonly #plain: NemesisLoad;
-  readonly #ordered = new OrderedLoad();
+  readonly #ordered = new LinearizabilityLoad();
   readonly #queues: QueueLoad | undefined;
   readonly #callers: NemesisClient[] = [];
 
@@ -56,7 +56,12 @@ class Loads implements AsyncDisposable {
     this.#plain.begin();
     for (let n = 0; n < CLIENTS; n += 1) {
       const caller = this.#caller(n % 2 === 0);
-      this.#ordered.add(caller, caller.isStrict ? strictMix : leaderMix, this.#random.fork(`calls ${n}`), THINK_MS);
+      this.#ordered.add(
+        caller,
+        caller.isStrict ? strictLevelMix : leaderOnlyMix,
+        this.#random.fork(`calls ${n}`),
+        THINK_MS,
+      );
     }
     this.#queues = hasQueues ? new QueueLoad() : undefined;
     for (let n = 0; n < CLIENTS / 2; n += 1) {
@@ -82,8 +87,8 @@ class Loads implements AsyncDisposable {
   /** Reads every key, and checks all results that the clients have observed. */
   async assertNothingLost(): Promise<void> {
     const [plain, ordered] = [this.#plain, this.#ordered];
-    await judgeKeys(this.#ports, plain);
-    const disorders = await judgeHistories(ordered.histories, this.#caller(true));
+    await checkAllKeys(this.#ports, plain);
+    const disorders = await checkLinearizability(ordered.histories, this.#caller(true));
     const jobs = (await this.#queues?.judge(this.#caller(true))) ?? [];
     const wrong = [...plain.violations.filter(isViolation), ...plain.complaints, ...disorders, ...jobs];
     assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${seed}`);
@@ -115,7 +120,7 @@ function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
   return until('every member leads a partition', TIMEOUT_MS, async () => {
     const leaders = (await statusOf(ring.node(1))).ring?.classes[0]?.leaders ?? [];
     const leaderOf = (tag: string): number =>
-      leaders[partitionOf(positionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))] ?? NO_LEADER;
+      leaders[partitionOf(ringPositionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))] ?? NO_LEADER;
     const byLeader = new Map(tags.map((tag) => [leaderOf(tag), tag]));
     byLeader.delete(NO_LEADER);
     return byLeader.size === ring.nodes.length ? [...byLeader.values()] : undefined;
@@ -237,10 +242,10 @@ for (const { name, commit, hasOnlyStrings } of RELEASES) {
   const release = installRelease(commit);
 
   test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
-    skip: torcOnly || release.missing,
+    skip: skipUnlessTorc || release.missing,
     timeout: 900_000,
   }, async (t) => {
-    const place = new Place();
+    const place = new ShellSandbox();
     t.after(() => place.remove());
     await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS);
     await using loads = new Loads(ring.ports, !hasOnlyStrings);
@@ -252,7 +257,7 @@ for (const { name, commit, hasOnlyStrings } of RELEASES) {
       assert.equal(await isUpgraded(node), false);
       assert.equal(await node.stop(), 0, node.output);
       await node.upgrade();
-      await joined(node);
+      await waitUntilJoined(node);
       assert.equal(await isUpgraded(node), true);
       const isLast = node === ring.nodes.at(-1);
       if (!isLast) await assertEveryNodeReachesEveryLeader(ring);
@@ -269,7 +274,7 @@ for (const { name, commit, hasOnlyStrings } of RELEASES) {
     const { code, text, err } = await place.sh('torc converge --wait', ring.node(1).port);
     assert.equal(code, 0, text + err);
     await loads.assertNothingLost();
-    assert.equal(await countUnswept(ring.ports), 0, 'expired values are deleted');
+    assert.equal(await countUndeletedExpiredKeys(ring.ports), 0, 'expired values are deleted');
     const verified = await place.sh('torc verify', ring.node(1).port);
     assert.equal(verified.code, 0, verified.text + verified.err);
   });

@@ -24,7 +24,9 @@ async function sendsFirst(port: number): Promise<void> {
   assert.ok(values.every((value) => VALUE.equals(value as Buffer)));
 }
 
-test('a standalone node answers a 10 MB pipeline that is sent before any reply is read', { timeout: 120_000 }, async () => {
+test('a standalone node answers a 10 MB pipeline that is sent before any reply is read', {
+  timeout: 120_000,
+}, async () => {
   await using torc = await TorcProcess.start();
   await sendsFirst(torc.port);
 });

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -25,7 +25,7 @@ test('SHUTDOWN exits cleanly, and keeps every acknowledged write', async () => {
 });
 
 test('SAVE and BGSAVE keep only the newest checkpoint, which has the writes acknowledged before it', {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
 }, async () => {
   await using torc = await TorcProcess.start();
   using client = await RawClient.connect(torc.port);
@@ -37,12 +37,12 @@ test('SAVE and BGSAVE keep only the newest checkpoint, which has the writes ackn
   }
   assert.ok((await lastSave()) >= started);
   assert.equal(await client.command('SET', 'round', 'later'), 'OK');
-  const copies = join(torc.folder, 'checkpoints');
-  const names = await readdir(copies);
+  const checkpoints = join(torc.folder, 'checkpoints');
+  const names = await readdir(checkpoints);
   assert.equal(names.length, 1, names.join(' '));
   const folder = await mkdtemp(join(tmpdir(), 'torc-copy-'));
   try {
-    await cp(join(copies, names[0] as string), folder, { recursive: true });
+    await cp(join(checkpoints, names[0] as string), folder, { recursive: true });
     const options = { dataDirectory: folder, host: '127.0.0.1', port: 0, maxConnections: 10, version: '0' };
     const copy = await TorcServer.start(options);
     using reader = await RawClient.connect(copy.port);
@@ -54,11 +54,11 @@ test('SAVE and BGSAVE keep only the newest checkpoint, which has the writes ackn
   assert.equal(await client.command('BGSAVE'), 'Background saving started');
   // SAVE does not wait for the BGSAVE. It fails while that is running, and succeeds afterwards.
   for (let tries = 0; textOf(await client.command('SAVE')) !== 'OK'; tries += 1) assert.ok(tries < 10_000);
-  assert.equal((await readdir(copies)).length, 1);
+  assert.equal((await readdir(checkpoints)).length, 1);
   assert.match(textOf(await client.command('INFO', 'persistence')), /rdb_last_bgsave_status:ok/);
 });
 
-test('DEBUG is rejected by default, and works with --enable-debug-command', { skip: torcOnly }, async () => {
+test('DEBUG is rejected by default, and works with --enable-debug-command', { skip: skipUnlessTorc }, async () => {
   await using plain = await TorcProcess.start();
   using refused = await RawClient.connect(plain.port);
   assert.match(textOf(await refused.command('DEBUG', 'SLEEP', '0')), /^ERR DEBUG command not allowed/);

@@ -5,7 +5,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { installRelease } from '@torc/testkit/processes/release';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { DatabaseStatus } from '../../src/status.ts';
 
@@ -27,14 +27,16 @@ async function verdictAt(node: TorcProcess): Promise<string | undefined> {
   return (JSON.parse(json) as DatabaseStatus[])[1]?.use?.verdict;
 }
 
-test('whole-database commands work in a mixed-version ring, which reports multi-slot use as unknown', { skip: release.missing }, async () => {
+test('whole-database commands work in a mixed-version ring, which reports multi-slot use as unknown', {
+  skip: release.missing,
+}, async () => {
   await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');
   const [n1, n2, n3] = [ring.node(1), ring.node(2), ring.node(3)];
   const flushing = ['MSET a 1 b 2', 'DBSIZE', 'FLUSHDB', 'MULTI', 'SET c 1', 'DBSIZE', 'EXEC', 'FLUSHDB'];
   for (const node of ring.nodes) {
     await node.stop();
     await node.upgrade();
-    await level(ring.nodes);
+    await waitUntilCaughtUp(ring.nodes);
     assert.equal(await verdictAt(node), 'unknown');
     for (const asked of ring.nodes) {
       assert.deepEqual(await ask(asked, ...flushing), ['OK', '2', 'OK', 'OK', 'QUEUED', 'QUEUED', '[OK, 1]', 'OK']);

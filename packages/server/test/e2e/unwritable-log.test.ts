@@ -5,17 +5,17 @@ import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { launchIn, torcOnly } from '@torc/testkit/processes/launch';
-import { valueOf } from '@torc/testkit/processes/metrics';
+import { launchCommandFor, skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { metricValueOf } from '@torc/testkit/processes/metrics';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { until } from '@torc/testkit/until';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
 
-const skip = torcOnly || (!existsSync('/dev/full') && 'there is no /dev/full');
+const skip = skipUnlessTorc || (!existsSync('/dev/full') && 'there is no /dev/full');
 
 test('log lines are dropped and counted while the disk is full', { skip }, async (t) => {
   using files = new SecretFiles();
-  const { file, args, cwd, ready } = await launchIn(join(files.folder, 'data'), ['--metrics-port', '0']);
+  const { file, args, cwd, ready } = await launchCommandFor(join(files.folder, 'data'), ['--metrics-port', '0']);
   const full = openSync('/dev/full', 'w');
   const child = spawn(file, args, { cwd, stdio: ['ignore', 'pipe', full] });
   closeSync(full);
@@ -31,7 +31,7 @@ test('log lines are dropped and counted while the disk is full', { skip }, async
   using client = await RawClient.connect(Number(port));
   assert.equal(await client.command('SET', 'k', 'v'), 'OK');
   const page = await (await fetch(/^torc metrics (\S+)$/m.exec(output)?.[1] ?? '')).text();
-  assert.ok((valueOf(page, 'torc_log_lines_dropped_total') ?? 0) >= 3, 'starting, created and ready');
+  assert.ok((metricValueOf(page, 'torc_log_lines_dropped_total') ?? 0) >= 3, 'starting, created and ready');
   child.kill('SIGTERM');
   assert.deepEqual(await exited, [0, null]);
 });

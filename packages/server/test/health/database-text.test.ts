@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Status } from '../../src/status.ts';
 import type { ClusterView } from '../../src/health/cluster-view.ts';
-import { limitingNotes, outgrowingProblems } from '../../src/health/database-text.ts';
+import { unshardedBottleneckNotes, databaseSizeProblems } from '../../src/health/database-text.ts';
 
 const GIB = 2 ** 30;
 
 test('torc status warns when an unsharded database is larger than the free disk space', () => {
   const unsharded = [1, 30].map((gib, at) => ({ db: at + 1, bytes: gib * GIB }));
   const problemsAt = (freeBytes: number | null): string[] =>
-    outgrowingProblems('n2', { ring: { databases: { closed: [], unsharded, freeBytes } } } as unknown as Status);
-  assert.deepEqual([problemsAt(31 * GIB), problemsAt(null), outgrowingProblems('n2', {} as Status)], [[], [], []]);
+    databaseSizeProblems('n2', { ring: { databases: { closed: [], unsharded, freeBytes } } } as unknown as Status);
+  assert.deepEqual([problemsAt(31 * GIB), problemsAt(null), databaseSizeProblems('n2', {} as Status)], [[], [], []]);
   assert.match(
     problemsAt(20 * GIB).join('\n'),
     /^n2 stores 30.* of the unsharded database 2, and has only 20.* free.*$/,
@@ -23,7 +23,7 @@ test('torc status names an unsharded database with most of the data or accesses,
     const databases = { unsharded: [{ db: 1, bytes: gib * GIB }], accesses };
     const ring = { members: Array(nodes), classes: [{ name: 'unsharded', copies: 3 }], databases };
     const answers = new Map([['n1', { ring, engine: { tableBytes: 10 * GIB } }]]);
-    return limitingNotes({ ring, answers } as unknown as ClusterView).join();
+    return unshardedBottleneckNotes({ ring, answers } as unknown as ClusterView).join();
   };
   assert.match(notesOf(5, 9, 0), /^the unsharded database 1 limits the ring: it has 90 % of the data, .* 3 of 5 nodes/);
   assert.match(notesOf(4, 1, 3000), /it has 75 % of the key accesses, .* torc db shard 1 /);

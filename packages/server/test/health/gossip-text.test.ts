@@ -1,9 +1,9 @@
 /** Tests the problems that `torc status` reports from gossip state, such as members that are marked down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silenceProblem } from '../../src/health/problems.ts';
+import { downMemberProblem } from '../../src/health/problems.ts';
 
-type Member = Parameters<typeof silenceProblem>[0];
+type Member = Parameters<typeof downMemberProblem>[0];
 
 function memberOf(gossip: object | undefined): Member {
   return {
@@ -14,12 +14,12 @@ function memberOf(gossip: object | undefined): Member {
 
 test('a member that is marked down is reported with its accusers and the time since its last heartbeat', () => {
   assert.match(
-    silenceProblem(memberOf({ health: 'down' })).join(),
+    downMemberProblem(memberOf({ health: 'down' })).join(),
     /^n2 has been unreachable for 3 min or more, and n1 and n3 marked it down/,
   );
 });
 
 test('no problem is reported for a suspected member, or for a release without gossip', () => {
-  assert.deepEqual(silenceProblem(memberOf({ health: 'suspect' })), []);
-  assert.deepEqual(silenceProblem(memberOf(undefined)), []);
+  assert.deepEqual(downMemberProblem(memberOf({ health: 'suspect' })), []);
+  assert.deepEqual(downMemberProblem(memberOf(undefined)), []);
 });

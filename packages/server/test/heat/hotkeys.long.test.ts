@@ -1,13 +1,13 @@
 /** Tests HOTKEYS and TORC.HOT on a standalone node, and on a ring member that forwards commands. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { positionOf, slotOf } from '@torc/base/position';
-import type { HeatReport } from '../../src/admin/heat/heat-report.ts';
-import { LedRing } from '../support/led-ring.ts';
+import { ringPositionOf, slotOf } from '@torc/base/position';
+import type { HotSpotReport } from '../../src/admin/heat/hot-spot-report.ts';
+import { InProcessRing } from '../support/in-process-ring.ts';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
-import { loggedIn, say } from '@torc/testkit/clients/user-talk';
+import { connectAndLogIn, sendCommandLine } from '@torc/testkit/clients/acl-client';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -23,9 +23,9 @@ async function report(client: RawClient): Promise<Fields> {
 
 /** Runs the commands between HOTKEYS START and STOP, and returns the report. */
 async function tracked(client: RawClient, options: string, lines: readonly string[]): Promise<Fields> {
-  assert.match(await say(client, `HOTKEYS START ${options}`), /OK/);
+  assert.match(await sendCommandLine(client, `HOTKEYS START ${options}`), /OK/);
   await send(client, lines);
-  assert.match(await say(client, 'HOTKEYS STOP'), /OK/);
+  assert.match(await sendCommandLine(client, 'HOTKEYS STOP'), /OK/);
   return report(client);
 }
 
@@ -37,11 +37,11 @@ function times(count: number, lineOf: (n: number) => string): string[] {
   return Array.from({ length: count }, (_, n) => lineOf(n));
 }
 
-async function heat(client: RawClient): Promise<HeatReport> {
-  return JSON.parse(String(plain(await client.command('TORC.HOT')))) as HeatReport;
+async function heat(client: RawClient): Promise<HotSpotReport> {
+  return JSON.parse(String(plain(await client.command('TORC.HOT')))) as HotSpotReport;
 }
 
-function keysOf({ keys }: HeatReport): string[] {
+function keysOf({ keys }: HotSpotReport): string[] {
   return keys.map(({ hex }) => Buffer.from(hex, 'hex').toString());
 }
 
@@ -80,7 +80,7 @@ describe('HOTKEYS on a standalone node', () => {
     ]);
     assert.deepEqual(fields['by-net-bytes'], ['a', 300 * MISS_BYTES, 'b', 20 * MISS_BYTES]);
     assert.equal((fields['by-cpu-time-us'] as unknown[]).length, 4);
-    await say(client, 'GET c');
+    await sendCommandLine(client, 'GET c');
     assert.deepEqual(await report(client), fields, 'nothing counts after the stop');
   });
 
@@ -93,7 +93,7 @@ describe('HOTKEYS on a standalone node', () => {
     const lines = times(4000, () => 'GET a');
     const [, bytes] = (await tracked(client, 'METRICS 1 NET SAMPLE 10', lines))['by-net-bytes'] as [string, number];
     assert.ok(Math.abs(bytes / MISS_BYTES - 400) < 100, String(bytes));
-    await say(client, 'HOTKEYS START METRICS 1 CPU DURATION 1');
+    await sendCommandLine(client, 'HOTKEYS START METRICS 1 CPU DURATION 1');
     await until('it stops', 60_000, async () => (await report(client))['tracking-active'] === 0 || undefined);
   });
 
@@ -101,45 +101,45 @@ describe('HOTKEYS on a standalone node', () => {
     const wrong = ['COUNT 3', 'METRICS 0', 'METRICS 2 CPU', 'METRICS 2 CPU CPU', 'METRICS 1 CPU NET', 'METRICS 1 DISK'];
     const options = ['COUNT 0', 'COUNT 65', 'COUNT', 'SAMPLE 0', 'DURATION -1', 'DURATION x', 'SLOTS 1 5', 'X 1'];
     for (const words of [...wrong, ...options.map((option) => `METRICS 1 CPU ${option}`)]) {
-      assert.match(await say(client, `HOTKEYS START ${words}`), /ERR /, words);
+      assert.match(await sendCommandLine(client, `HOTKEYS START ${words}`), /ERR /, words);
     }
-    assert.match(await say(client, 'HOTKEYS STOP'), /not being tracked/);
-    await say(client, 'HOTKEYS START METRICS 1 CPU');
+    assert.match(await sendCommandLine(client, 'HOTKEYS STOP'), /not being tracked/);
+    await sendCommandLine(client, 'HOTKEYS START METRICS 1 CPU');
     for (const line of ['START METRICS 1 NET', 'RESET'])
-      assert.match(await say(client, `HOTKEYS ${line}`), /STOP first/);
+      assert.match(await sendCommandLine(client, `HOTKEYS ${line}`), /STOP first/);
     await send(client, ['HOTKEYS STOP', 'HOTKEYS RESET']);
     assert.equal(await client.command('HOTKEYS', 'GET'), null);
   });
 
   test('shows a user only the keys that the user may read, and logs none', async () => {
-    await say(client, 'ACL SETUSER ops on >pw ~app:* %W~secret:* +@admin');
-    await say(client, 'ACL SETUSER app on >pw ~* +@all -@admin');
+    await sendCommandLine(client, 'ACL SETUSER ops on >pw ~app:* %W~secret:* +@admin');
+    await sendCommandLine(client, 'ACL SETUSER app on >pw ~* +@all -@admin');
     const long = `app:${'x'.repeat(2000)}`;
     const lines = times(3000, (n) => `GET ${['secret:1', 'secret:1', 'app:1', long][n % 4]}`);
     await tracked(client, 'METRICS 1 NET COUNT 1', lines);
-    using ops = await loggedIn(torc.port, 'ops pw');
-    using app = await loggedIn(torc.port, 'app pw');
+    using ops = await connectAndLogIn(torc.port, 'ops pw');
+    using app = await connectAndLogIn(torc.port, 'app pw');
     const topOf = async (user: RawClient): Promise<unknown> => ((await report(user))['by-net-bytes'] as unknown[])[0];
     assert.deepEqual([await topOf(client), await topOf(ops)], ['secret:1', 'app:1']);
     await send(client, lines);
     assert.ok(keysOf(await heat(client)).includes('secret:1'));
     assert.deepEqual(keysOf(await heat(ops)), ['app:1']);
-    for (const line of ['HOTKEYS GET', 'TORC.HOT']) assert.match(await say(app, line), /NOPERM/);
+    for (const line of ['HOTKEYS GET', 'TORC.HOT']) assert.match(await sendCommandLine(app, line), /NOPERM/);
     assert.doesNotMatch(torc.output, /secret:1|app:1/);
   });
 });
 
 describe('hot keys on a ring member', () => {
-  let ring: LedRing;
+  let ring: InProcessRing;
   before(async () => {
-    ring = await LedRing.start();
+    ring = await InProcessRing.start();
   });
   after(() => ring[Symbol.asyncDispose]());
 
   test('forwarded and local commands count alike, within the selected slots', async () => {
     using client = await RawClient.connect(ring.port);
     const letters = Array.from('abcdefghijkl');
-    const slots = letters.slice(1).map((key) => slotOf(positionOf(Buffer.from(key), 0, 1)));
+    const slots = letters.slice(1).map((key) => slotOf(ringPositionOf(Buffer.from(key), 0, 1)));
     const lines = letters.map((key) => `GET ${key}`);
     const fields = await tracked(client, `METRICS 1 NET SLOTS 13 ${slots.join(' ')} 1 0 COUNT 64`, lines);
     assert.deepEqual(
@@ -149,13 +149,13 @@ describe('hot keys on a ring member', () => {
     assert.equal(fields['net-bytes-all-commands-selected-slots'], 11 * MISS_BYTES);
     assert.deepEqual((fields['selected-slots'] as unknown[]).slice(0, 2), [[0, 1], [Math.min(...slots)]]);
     for (const words of ['2 5', '2 5 5', '1 16384', '0', '1 5 SLOTS 1 6']) {
-      assert.match(await say(client, `HOTKEYS START METRICS 1 CPU SLOTS ${words}`), /ERR /, words);
+      assert.match(await sendCommandLine(client, `HOTKEYS START METRICS 1 CPU SLOTS ${words}`), /ERR /, words);
     }
   });
 
   test('sampling finds a periodically accessed key, and counts replica reads separately', async () => {
     using client = await RawClient.connect(ring.nodes[1]?.port ?? 0);
-    await say(client, 'TORC.LEVEL READ one WRITE quorum');
+    await sendCommandLine(client, 'TORC.LEVEL READ one WRITE quorum');
     await send(
       client,
       times(20_000, (n) => (n % 4 === 0 ? 'GET hot' : `SET cold:${n} x`)),

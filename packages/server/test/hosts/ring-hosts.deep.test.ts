@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
-import { type Host, type HostProcess, Network, noHosts } from '@torc/testkit/processes/hosts';
+import { type Host, type HostProcess, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
-const skip = noHosts || redisCliMissing;
+const skip = netNamespacesUnavailable || redisCliMissing;
 const PASSWORD = 'TORC_REQUIREPASS=sesame';
 const IOREDIS = createRequire(import.meta.url).resolve('ioredis');
 
@@ -38,7 +38,7 @@ describe('five hosts with host names and a shared secret', { skip }, () => {
       const where = `--node ${name} --bind 0.0.0.0,:: --advertise ${name}.test`;
       return network.host(name).begin(`${PASSWORD} torc start ${how} ${where} --peer-secret-file ../secret`);
     });
-    await Promise.all(nodes.map((node) => node.says(/^torc joined/m)));
+    await Promise.all(nodes.map((node) => node.waitForOutput(/^torc joined/m)));
   });
   after(() => network[Symbol.asyncDispose]());
 
@@ -61,9 +61,9 @@ describe('five hosts with host names and a shared secret', { skip }, () => {
 
   test('a node with a different secret is refused', async () => {
     const flags = '--join db1:7379 --node db2 --advertise client --peer-secret-file secret';
-    const stranger = client.begin(`openssl rand -hex 32 > secret; ${PASSWORD} exec torc start ${flags}`);
-    await stranger.says(/waits-to-join.*wrong-secret/);
-    assert.equal(await stranger.stop(), 0);
+    const foreignNode = client.begin(`openssl rand -hex 32 > secret; ${PASSWORD} exec torc start ${flags}`);
+    await foreignNode.waitForOutput(/waits-to-join.*wrong-secret/);
+    assert.equal(await foreignNode.stop(), 0);
   });
 
   test('a disconnected host rejects strict writes while the others continue, and later catches up', async () => {
@@ -124,7 +124,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     await client.sh('cd ..; torc cert init; for node in n1 n2 n3; do torc cert node $node; done');
     const joins = "--join '[2001:db8::1]:7379'";
     const all = [start('n1', '--bootstrap --expect 3'), start('n2', joins), start('n3', joins)];
-    await Promise.all(all.map((node) => node.says(/^torc joined/m)));
+    await Promise.all(all.map((node) => node.waitForOutput(/^torc joined/m)));
     assert.equal(await client.sh(strictly('2001:db8::1', 'set k first')), 'OK');
   });
   after(() => network[Symbol.asyncDispose]());
@@ -134,8 +134,8 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     await Promise.all([network.host('n2').moveTo(12), network.host('n3').moveTo(13)]);
     const joins = "--join '[2001:db8::1]:7379'";
     const moved = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];
-    await Promise.all(moved.map((node) => node.says(/^torc joined/m)));
-    await nodes.get('n1')?.says(/"peer-moved","peer":"n3","address":"\[2001:db8::13\]:7379@7000"/);
+    await Promise.all(moved.map((node) => node.waitForOutput(/^torc joined/m)));
+    await nodes.get('n1')?.waitForOutput(/"peer-moved","peer":"n3","address":"\[2001:db8::13\]:7379@7000"/);
     assert.match(await allIsWell(client, '2001:db8::12'), /n3 +up +\[2001:db8::13\]:7379/);
     assert.equal(await client.sh(strictly('2001:db8::13', 'get k')), 'first');
   });
@@ -144,11 +144,11 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     await Promise.all([...nodes.values()].map((node) => node.stop()));
     const joins = "--join '[2001:db8::1]:7379'";
     const left = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];
-    await Promise.all(left.map((node) => node.says(/^torc ready/m)));
+    await Promise.all(left.map((node) => node.waitForOutput(/^torc ready/m)));
     await client.eventually(strictly('2001:db8::12', 'set k second'), /^OK$/);
     const asks = 'torc.join n1=[2001:db8::4]:17379';
     await client.eventually(redis('2001:db8::12', asks), /"formed"/);
-    await start('n1', "--join '[2001:db8::12]:7379'", network.host('spare')).says(/^torc joined/m);
+    await start('n1', "--join '[2001:db8::12]:7379'", network.host('spare')).waitForOutput(/^torc joined/m);
     assert.match(await allIsWell(client, '2001:db8::4'), /n1 +up +\[2001:db8::4\]:7379/);
     assert.equal(await client.sh(strictly('2001:db8::4', 'get k')), 'second');
   });
@@ -163,13 +163,13 @@ test('a standalone node listens only on loopback until configured, and its metri
 
   const listening = 'ss --no-header --listening --tcp --numeric | awk "{ print \\$4 }" | sort';
   const usual = db1.begin('torc start --bootstrap --expect 1 --data ring --metrics-port 9464');
-  await usual.says(/^torc ready/m);
+  await usual.waitForOutput(/^torc ready/m);
   assert.equal(await db1.sh(listening), '127.0.0.1:17379\n127.0.0.1:7379\n127.0.0.1:9464');
   await usual.stop();
 
   const open = db1.begin('torc start --bind 0.0.0.0 --insecure --metrics-port 9464');
-  await open.says(/^torc ready/m);
-  await open.says(/"level":(40|"warn").*"event":"insecure"/);
+  await open.waitForOutput(/^torc ready/m);
+  await open.waitForOutput(/"level":(40|"warn").*"event":"insecure"/);
   assert.equal(await db1.sh(listening), '0.0.0.0:7379\n127.0.0.1:9464');
   assert.match(await client.sh('redis-cli -p 7379 -h db1 cluster nodes'), / 192\.0\.2\.1:7379@/);
 });

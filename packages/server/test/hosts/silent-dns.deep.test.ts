@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type HostProcess, Network, noHosts } from '@torc/testkit/processes/hosts';
+import { type HostProcess, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { until } from '@torc/testkit/until';
 
-const skip = noHosts || redisCliMissing;
+const skip = netNamespacesUnavailable || redisCliMissing;
 
 /** A look-up takes 150 s to fail, far longer than any wait of this test. */
 const RESOLV_CONF = 'nameserver 127.0.0.1\noptions timeout:30 attempts:5\n';
@@ -22,7 +22,7 @@ test('unanswered DNS queries neither keep members from connecting nor delay shut
     network.host(name).begin(`mount --bind ../resolv.conf /etc/resolv.conf
       exec '${process.execPath}' -e '${SILENT_SERVER}'`),
   );
-  await Promise.all(servers.map((server) => server.says(/^bound$/m)));
+  await Promise.all(servers.map((server) => server.waitForOutput(/^bound$/m)));
 
   // Two unanswered names are enough to occupy the runtime's own resolver.
   const peers = ['gone1', 'gone2', ...alive].map((name) => `${name}=${name}:17379`).join();
@@ -38,8 +38,8 @@ test('unanswered DNS queries neither keep members from connecting nor delay shut
     network.host(name).eventually('redis-cli -p 7379 cluster info', new RegExp(`torc_nodes_up:${count}`));
 
   const [n1, n2, n3] = [start('n1'), start('n2'), start('n3')];
-  await Promise.all(servers.map((server) => server.says(/^query$/m)));
-  await n1.says(/^torc ready/m);
+  await Promise.all(servers.map((server) => server.waitForOutput(/^query$/m)));
+  await n1.waitForOutput(/^torc ready/m);
   await connected('n1', 3);
   // The command line asks every member by its name, too.
   await network.host('n1').eventually('timeout 20 torc status || test $? = 1', /^n2 +up .*\nn3 +up /m);

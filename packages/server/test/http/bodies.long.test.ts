@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { type Fields, HttpClient, httpPortOf } from './http-client.ts';
+import { type HeaderFields, HttpClient, httpPortOf } from './http-client.ts';
 
 const MAX_VALUE_BYTES = 1024 * 1024;
 
@@ -21,7 +21,7 @@ describe('the body of a request', { timeout: 300_000 }, () => {
   });
 
   /** Tries to overwrite a value, and returns the outcome and the value afterwards. */
-  async function overwrite(body: string | Uint8Array, headers: Fields): Promise<[string, string]> {
+  async function overwrite(body: string | Uint8Array, headers: HeaderFields): Promise<[string, string]> {
     await http.put('/v1/keys/k', 'old');
     const { outcome } = await http.put('/v1/keys/k', body, headers);
     return [outcome, (await http.get('/v1/keys/k')).text];

@@ -5,9 +5,9 @@ import { Agent as TlsAgent, type AgentOptions, request as tlsRequest } from 'nod
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
-export type Fields = Readonly<Record<string, string>>;
+export type HeaderFields = Readonly<Record<string, string>>;
 
-export interface Answer {
+export interface HttpAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly bytes: Buffer;
@@ -28,7 +28,12 @@ export class HttpClient implements Disposable {
     this.#agent = tls === undefined ? new Agent(options) : new TlsAgent({ ...options, ...tls });
   }
 
-  async send(method: string, path: string, headers: Fields = {}, body?: string | Uint8Array): Promise<Answer> {
+  async send(
+    method: string,
+    path: string,
+    headers: HeaderFields = {},
+    body?: string | Uint8Array,
+  ): Promise<HttpAnswer> {
     const options = { host: '127.0.0.1', port: this.#port, agent: this.#agent, method, path, headers };
     const sent = (this.#agent instanceof TlsAgent ? tlsRequest : request)(options);
     const [response] = (await once(sent.end(body), 'response')) as [IncomingMessage];
@@ -41,15 +46,15 @@ export class HttpClient implements Disposable {
     return { status, headers: response.headers, bytes, text, json, outcome };
   }
 
-  get(path: string, headers?: Fields): Promise<Answer> {
+  get(path: string, headers?: HeaderFields): Promise<HttpAnswer> {
     return this.send('GET', path, headers);
   }
 
-  put(path: string, body: string | Uint8Array, headers?: Fields): Promise<Answer> {
+  put(path: string, body: string | Uint8Array, headers?: HeaderFields): Promise<HttpAnswer> {
     return this.send('PUT', path, headers, body);
   }
 
-  post(path: string, body: unknown, headers?: Fields): Promise<Answer> {
+  post(path: string, body: unknown, headers?: HeaderFields): Promise<HttpAnswer> {
     return this.send('POST', path, headers, JSON.stringify(body));
   }
 

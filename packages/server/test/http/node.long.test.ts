@@ -7,12 +7,12 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { scrape, valueOf } from '@torc/testkit/processes/metrics';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { scrape, metricValueOf } from '@torc/testkit/processes/metrics';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES, MAX_QUEUED_REQUESTS } from '../../src/http/limits.ts';
-import { exchangeRaw, type Fields, HttpClient, httpPortOf } from './http-client.ts';
+import { exchangeRaw, type HeaderFields, HttpClient, httpPortOf } from './http-client.ts';
 
 const LIMIT_MS = 60_000;
 const MIB = 1024 * 1024;
@@ -44,7 +44,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
   }
 
   test('a request with a foreign origin or an unknown host name writes nothing', async () => {
-    const write = async (headers: Fields): Promise<string> =>
+    const write = async (headers: HeaderFields): Promise<string> =>
       (await http.post('/', ['INCR', 'guarded'], headers)).outcome;
     assert.equal(await write({ origin: 'https://other.example', 'content-type': 'text/plain' }), '403 ORIGIN');
     assert.equal(await write({ host: `other.example:${port}`, origin: `http://other.example:${port}` }), '403 HOST');
@@ -102,7 +102,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     assert.equal((await http.post('/pipeline', [...reads, ['SET', 'last', 1]])).outcome, '413 TOOLARGE');
     assert.equal((await http.get('/v1/keys/last')).status, 404);
     const idle = Array.from({ length: 6 }, () => opened(message('GET /v1/keys/large')));
-    await node.says(/"event":"client-cut".*"why":"not-reading"/);
+    await node.waitForOutput(/"event":"client-cut".*"why":"not-reading"/);
     for (const socket of idle) socket.destroy();
   });
 
@@ -137,7 +137,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
   });
 
   test('responses are counted in the statistics', async () => {
-    assert.equal(valueOf(await scrape(node), 'torc_http_responses_total{status="401"}'), 6);
+    assert.equal(metricValueOf(await scrape(node), 'torc_http_responses_total{status="401"}'), 6);
   });
 
   test('an HTTP port that is in use is reported with its flag', async () => {
@@ -178,7 +178,7 @@ test('with a TLS port, HTTP needs TLS and a client certificate too', async () =>
 });
 
 test('an HTTP connection keeps serving while its standalone node becomes a ring', async (context) => {
-  const place = new Place();
+  const place = new ShellSandbox();
   context.after(() => place.remove());
   const [port = 0, standby = 0, httpPort = 0] = await freePorts(3);
   const flags = (number: number): string[] => ['start', '--port', String(number), '--data', `data-${number}`];

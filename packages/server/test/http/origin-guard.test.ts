@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HttpError } from '../../src/http/http-error.ts';
 import { OriginGuard } from '../../src/http/origin-guard.ts';
-import type { Fields } from './http-client.ts';
+import type { HeaderFields } from './http-client.ts';
 
 const guard = new OriginGuard(['db1.example.com']);
 
-function verdict(headers: Fields, url = '/v1/keys/k', method = 'GET'): string {
+function verdict(headers: HeaderFields, url = '/v1/keys/k', method = 'GET'): string {
   try {
     guard.check({ headers: { host: 'localhost:8379', ...headers }, method, url });
     return 'served';

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { OpenAPIHono } from '@hono/zod-openapi';
 import { wrapPage } from '../../../../tools/source/wrap.ts';
 import { CATALOG, COMMANDS } from '../../src/admin/server-commands.ts';
-import { addApi } from '../../src/http/api.ts';
+import { addApiRoutes } from '../../src/http/api.ts';
 import type { HttpEnv } from '../../src/http/context.ts';
 import { type ApiDocument, operationsOf } from './api-document.ts';
 
@@ -15,7 +15,7 @@ const page = new URL('../../../../docs/reference/http.md', import.meta.url);
 
 test('docs/reference/http.md matches the OpenAPI document', async () => {
   const app = new OpenAPIHono<HttpEnv>();
-  addApi(app, COMMANDS, '0.0.0');
+  addApiRoutes(app, COMMANDS, '0.0.0');
   const made = wrapPage(referencePage((await (await app.request('/openapi.json')).json()) as ApiDocument));
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
@@ -35,7 +35,9 @@ function referencePage(document: ApiDocument): string {
   const statuses = Object.entries(document.components.responses).map(
     ([name, { description }]) => `| ${name.slice(-3)} | ${description} |`,
   );
-  const refused = [...CATALOG.commands.keys()].filter((name) => COMMANDS.full(name)?.needsConnection === true);
+  const refused = [...CATALOG.commands.keys()].filter(
+    (name) => COMMANDS.findByFullName(name)?.needsConnection === true,
+  );
   return `# HTTP reference
 
 [Using HTTP](../using/http.md) is the introduction. This page is generated from the OpenAPI 3.1 document, which every

@@ -7,7 +7,7 @@ import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Ratelimit } from '@upstash/ratelimit';
 import { Redis } from '@upstash/redis';
 import { type ApiDocument, operationsOf, type Parameter } from './api-document.ts';
-import { type Answer, HttpClient, httpPortOf } from './http-client.ts';
+import { type HttpAnswer, HttpClient, httpPortOf } from './http-client.ts';
 
 interface Page {
   readonly keys: readonly { readonly key: string; readonly path: string }[];
@@ -54,7 +54,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     // With four nodes, each lacks some slots, for which a RESP client would get MOVED.
     const layout = ['--partitions', '16', '--unsharded', '1,3', '--bucket', 'db2:siblings', '--redirect', 'moved'];
     ring = await TorcRing.start(4, undefined, '--http-port', '0', ...layout);
-    await ring.balanced();
+    await ring.waitUntilBalanced();
     first = new HttpClient(httpPortOf(ring.node(1)));
     second = new HttpClient(httpPortOf(ring.node(2)));
     resp = await RawClient.connect(ring.node(1).port);
@@ -318,6 +318,6 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
   });
 });
 
-function resultOf({ json }: Answer): unknown {
+function resultOf({ json }: HttpAnswer): unknown {
   return (json as { result: unknown }).result;
 }

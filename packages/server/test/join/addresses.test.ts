@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { readSmallText, replaceSmallFile } from '@torc/node/membership/small-file';
-import { answerOfMember } from '../../src/join/join-answer.ts';
-import { AWAY_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
+import { memberListAnswer } from '../../src/join/join-answer.ts';
+import { ADDRESS_TAKEOVER_DELAY_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
 import { addressText, parseAddress, parseAdvertised } from '../../src/join/node-address.ts';
-import { formingHost, ownAddress } from '../../src/join/own-address.ts';
+import { hostToAdvertise, ownAddress } from '../../src/join/own-address.ts';
 import { memberText, parseMember, parsePeerList } from '../../src/join/peer-list.ts';
-import { parsePresence, parseQuestion } from '../../src/join/questions.ts';
-import { readMoves, writeMoves } from '../../src/join/roll-call.ts';
+import { parseAddressReply, parsePeerRequest } from '../../src/join/peer-requests.ts';
+import { readAddressChanges, writeAddressChanges } from '../../src/join/address-exchange.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
 const MEMBERS = parsePeerList('n1=db1:17379,n2=db2:17379,n3=[2001:db8::3]:17379');
@@ -55,68 +55,71 @@ test('a member binds to its configured address, or else to the advertised one', 
     advertised: { host: 'gate', respPort: 80, peerPort: 17379 },
   });
   assert.deepEqual(ownAddress({ host, bind: [host] }, { ...LISTED, host: '127.0.0.2' }).bind, [host, '127.0.0.2']);
-  assert.equal(formingHost({ host, bind: [host, '192.0.2.1'] }), '192.0.2.1');
-  assert.throws(() => formingHost({ host, bind: ['::'] }), /add --advertise/);
+  assert.equal(hostToAdvertise({ host, bind: [host, '192.0.2.1'] }), '192.0.2.1');
+  assert.throws(() => hostToAdvertise({ host, bind: ['::'] }), /add --advertise/);
 });
 
 test('an address reported by others is only a candidate until the member itself confirms it', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
-  book.hinted('n2', MOVED);
-  assert.deepEqual([book.of('n2'), book.candidates('n2'), book.moves], [LISTED, [LISTED, MOVED], []]);
+  book.recordHint('n2', MOVED);
+  assert.deepEqual([book.of('n2'), book.candidates('n2'), book.addressChanges], [LISTED, [LISTED, MOVED], []]);
   assert.deepEqual(
-    [book.told('n2', MOVED, 1), book.told('n2', MOVED, 2), book.told('n9', MOVED, 2)],
+    [book.recordAnnounced('n2', MOVED, 1), book.recordAnnounced('n2', MOVED, 2), book.recordAnnounced('n9', MOVED, 2)],
     [true, false, false],
   );
-  book.hinted('n2', LISTED);
-  assert.deepEqual([book.of('n2'), book.moves], [MOVED, [{ node: 'n2', listed: LISTED, now: MOVED }]]);
-  for (let port = 1; port < 100; port += 1) book.hinted('n2', parseAddress(`db:${port}`));
+  book.recordHint('n2', LISTED);
+  assert.deepEqual([book.of('n2'), book.addressChanges], [MOVED, [{ node: 'n2', listed: LISTED, now: MOVED }]]);
+  for (let port = 1; port < 100; port += 1) book.recordHint('n2', parseAddress(`db:${port}`));
   assert.equal(book.candidates('n2').length, 5);
 });
 
 test('an address change survives a restart, unless the peer list was edited meanwhile', async () => {
   const disk = new MemoryDisk();
-  await writeMoves(disk, [{ node: 'n2', listed: LISTED, now: MOVED }]);
+  await writeAddressChanges(disk, [{ node: 'n2', listed: LISTED, now: MOVED }]);
   const text = readSmallText(disk, 'cluster/addresses', 1024) ?? '';
   const page = readFileSync(new URL('../../../../docs/internals/formats/addresses.md', import.meta.url), 'utf8');
   assert.ok(page.includes(`\`\`\`\n${text}\`\`\``), text);
-  const moves = readMoves(disk) ?? [];
+  const moves = readAddressChanges(disk) ?? [];
   assert.deepEqual(new MemberAddresses('n1', MEMBERS, moves, 0).of('n2'), MOVED);
   assert.equal(
     new MemberAddresses('n1', parsePeerList('n1=db1:17379,n2=copy2:17379'), moves, 0).of('n2')?.host,
     'copy2',
   );
   await replaceSmallFile(disk, 'cluster/addresses', Buffer.from(text.replace('6379', '6380')));
-  assert.equal(readMoves(disk), undefined);
+  assert.equal(readAddressChanges(disk), undefined);
 });
 
 test('membership changes keep the learned addresses of other members, but not of a removed one', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
-  book.told('n2', MOVED, 1);
-  book.follow(parsePeerList('n1=db1:17379,n2=db2:17379,n4=db4:17379'), 2);
+  book.recordAnnounced('n2', MOVED, 1);
+  book.setMembers(parsePeerList('n1=db1:17379,n2=db2:17379,n4=db4:17379'), 2);
   assert.deepEqual([book.of('n2'), book.of('n3'), book.of('n4')?.host], [MOVED, undefined, 'db4']);
-  book.follow(MEMBERS.slice(0, 1), 3);
-  book.follow(MEMBERS, 4);
-  assert.deepEqual([book.of('n2'), book.moves], [LISTED, []]);
+  book.setMembers(MEMBERS.slice(0, 1), 3);
+  book.setMembers(MEMBERS, 4);
+  assert.deepEqual([book.of('n2'), book.addressChanges], [LISTED, []]);
 });
 
 test('a new machine may replace a member only after that member has been unreachable for 15 s', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   const asks = (text: string, nowMs: number): string => {
     const asker = parseMember(text);
-    return answerOfMember(MEMBERS, asker, book.mayReturn(asker.node, asker, nowMs)).state;
+    return memberListAnswer(MEMBERS, asker, book.mayRejoin(asker.node, asker, nowMs)).state;
   };
   assert.equal(asks('n2=db2:17379', 0), 'formed');
-  assert.throws(() => asks('n2=new:17379', AWAY_MS - 1), /once the old one has been unreachable for 15 s/);
-  assert.equal(asks('n2=new:17379', AWAY_MS), 'formed');
-  assert.throws(() => asks('n2=new:17379/rack=r2', AWAY_MS), /n2 is registered as/);
-  assert.throws(() => asks('n1=new:17379', AWAY_MS), /n1 is registered as/);
-  book.told('n2', MOVED, AWAY_MS);
-  assert.throws(() => asks('n2=db2:17379', AWAY_MS + 1), /n2 is registered as/);
+  assert.throws(
+    () => asks('n2=new:17379', ADDRESS_TAKEOVER_DELAY_MS - 1),
+    /once the old one has been unreachable for 15 s/,
+  );
+  assert.equal(asks('n2=new:17379', ADDRESS_TAKEOVER_DELAY_MS), 'formed');
+  assert.throws(() => asks('n2=new:17379/rack=r2', ADDRESS_TAKEOVER_DELAY_MS), /n2 is registered as/);
+  assert.throws(() => asks('n1=new:17379', ADDRESS_TAKEOVER_DELAY_MS), /n1 is registered as/);
+  book.recordAnnounced('n2', MOVED, ADDRESS_TAKEOVER_DELAY_MS);
+  assert.throws(() => asks('n2=db2:17379', ADDRESS_TAKEOVER_DELAY_MS + 1), /n2 is registered as/);
 });
 
 test('malformed questions and answers parse without throwing, and invalid addresses are dropped', () => {
   for (const line of ['', 'null', '7', '[]', '{"kind":"join"}', '{"kind":"roll-call","clusterId":1}', '{"places":7}']) {
-    assert.deepEqual([parseQuestion(line), parsePresence(line)], [undefined, undefined], line);
+    assert.deepEqual([parsePeerRequest(line), parseAddressReply(line)], [undefined, undefined], line);
   }
   const places = {
     n1: { ...LISTED, host: 'a\nb' },
@@ -125,7 +128,7 @@ test('malformed questions and answers parse without throwing, and invalid addres
     n4: null,
   };
   assert.deepEqual(
-    parsePresence(JSON.stringify({ clusterId: 'c', processId: 1, places }))?.places,
+    parseAddressReply(JSON.stringify({ clusterId: 'c', processId: 1, places }))?.places,
     new Map([['n2', LISTED]]),
   );
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { parseBucketList } from '../../src/join/bucket-list.ts';
-import { expectedMembers, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
+import { expectedMembership, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
 
 test('a bucket list sets conflict rules and names, and other buckets keep their defaults', () => {
   const buckets = parseBucketList('db1:siblings, carts@3:siblings');
@@ -30,7 +30,7 @@ test('an invalid bucket list is rejected', () => {
 test('non-default buckets change the cluster id, and explicit defaults do not', () => {
   const list = parsePeerList('n1=127.0.0.1:17379');
   const idOf = (buckets?: string): string =>
-    expectedMembers(list, 'n1', true, buckets === undefined ? {} : { buckets: parseBucketList(buckets) }).clusterId;
+    expectedMembership(list, 'n1', true, buckets === undefined ? {} : { buckets: parseBucketList(buckets) }).clusterId;
   assert.notEqual(idOf('db1:siblings'), idOf());
   assert.equal(idOf('db1:latest'), idOf());
 });

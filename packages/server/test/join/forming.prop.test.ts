@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { memberText } from '../../src/join/peer-list.ts';
-import { FormingWorld, type FormingNodeModel, type NodePlan } from './forming-world.ts';
+import { BootstrapSimulation, type BootstrapNodeModel, type NodePlan } from './bootstrap-simulation.ts';
 
 type Step = readonly ['start' | 'kill' | 'act' | 'lose', number] | readonly ['pass', number];
 
@@ -20,7 +20,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 const steps = fc.array(step, { maxLength: 120 });
 
-function run(world: FormingWorld, plan: readonly Step[], check: () => void): void {
+function run(world: BootstrapSimulation, plan: readonly Step[], check: () => void): void {
   for (const [what, value] of plan) {
     if (what === 'start') world.start(value);
     else if (what === 'kill') world.kill(value);
@@ -31,7 +31,7 @@ function run(world: FormingWorld, plan: readonly Step[], check: () => void): voi
 }
 
 /** Starts the selected nodes, except refused ones, and runs all nodes for a while without losing messages. */
-function settle(world: FormingWorld, which: (number: number) => boolean = () => true): void {
+function settle(world: BootstrapSimulation, which: (number: number) => boolean = () => true): void {
   for (let round = 0; round < 60; round += 1) {
     for (let node = 0; node < world.nodes.length; node += 1) {
       if (which(node) && world.nodes[node]?.refusal === undefined) world.start(node);
@@ -41,11 +41,11 @@ function settle(world: FormingWorld, which: (number: number) => boolean = () => 
   }
 }
 
-function listOf({ stored }: FormingNodeModel): string | undefined {
+function listOf({ stored }: BootstrapNodeModel): string | undefined {
   return stored?.map(memberText).join();
 }
 
-function lists(world: FormingWorld): string[] {
+function lists(world: BootstrapSimulation): string[] {
   return [...new Set(world.nodes.map(listOf).filter((list) => list !== undefined))];
 }
 
@@ -95,7 +95,7 @@ describe('bootstrapping and joining a cluster', () => {
     ];
     fc.assert(
       fc.property(fc.constantFrom(...pairs), steps, ([count, plans], drawn) => {
-        const world = new FormingWorld(plans);
+        const world = new BootstrapSimulation(plans);
         const plan = drawn.map(([what, value]): Step => [what, what === 'pass' ? value : value % 2]);
         run(world, plan, () => assert.ok(lists(world).length <= count));
         settle(world);
@@ -108,7 +108,7 @@ describe('bootstrapping and joining a cluster', () => {
   test('at most one member list exists at any time, and all nodes have it once they are up', () => {
     fc.assert(
       fc.property(steps, (plan) => {
-        const world = new FormingWorld(FIVE);
+        const world = new BootstrapSimulation(FIVE);
         run(world, plan, () => assert.ok(lists(world).length <= 1));
         settle(world);
         assert.equal(lists(world).length, 1);
@@ -119,7 +119,7 @@ describe('bootstrapping and joining a cluster', () => {
   });
 
   test('a node gets the member list from any member when the founder and its join target are gone', () => {
-    const world = new FormingWorld(FIVE);
+    const world = new BootstrapSimulation(FIVE);
     for (let node = 0; node < 5; node += 1) world.start(node);
     // Run until all nodes have contacted the founder and n5 has the member list. Then kill the founder and n3.
     for (let round = 0; world.nodes[0]?.stored === undefined; round += 1) {
@@ -139,7 +139,9 @@ describe('bootstrapping and joining a cluster', () => {
   test('the cluster admits the expected number of nodes, and permanently refuses the others', () => {
     fc.assert(
       fc.property(steps, (plan) => {
-        const world = new FormingWorld(FIVE.map((node) => (node.expect === undefined ? node : { ...node, expect: 3 })));
+        const world = new BootstrapSimulation(
+          FIVE.map((node) => (node.expect === undefined ? node : { ...node, expect: 3 })),
+        );
         run(world, plan, () => assert.ok(lists(world).length <= 1));
         settle(world);
         const others = world.nodes.filter(({ stored }) => stored === undefined);
@@ -161,7 +163,7 @@ describe('bootstrapping and joining a cluster', () => {
       { name: 'n2', join: 0 },
       { name: 'n3', join: 0 },
     ];
-    const world = new FormingWorld(plans);
+    const world = new BootstrapSimulation(plans);
     settle(world, (node) => node < 3);
     assert.match(
       world.nodes[2]?.refusal?.message ?? '',
@@ -191,7 +193,7 @@ describe('bootstrapping and joining a cluster', () => {
     ];
     fc.assert(
       fc.property(steps, (plan) => {
-        const world = new FormingWorld(plans);
+        const world = new BootstrapSimulation(plans);
         run(world, plan, () => assert.ok(lists(world).length <= 2));
         settle(world);
         const names = world.nodes.map(({ stored }) => stored?.map(({ node }) => node).join());

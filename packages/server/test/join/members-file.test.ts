@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
-import { MEMBERS_FILE, readMembers, requireNoList, writeMembers } from '../../src/join/members-file.ts';
+import { MEMBERS_FILE, readMembers, requireNoMembersFile, writeMembers } from '../../src/join/members-file.ts';
 import { parsePeerList } from '../../src/join/peer-list.ts';
 
 const stored = { node: 'n2', members: parsePeerList('n2=127.0.0.1:17380,n1=127.0.0.1:17379') };
@@ -18,7 +18,7 @@ test('the members file is written and read in the documented format', async () =
   const page = readFileSync(new URL('../../../../docs/internals/formats/members.md', import.meta.url), 'utf8');
   assert.ok(page.includes(`\`\`\`\n${text}\`\`\``), text);
   assert.deepEqual(readMembers(disk), stored);
-  assert.throws(() => requireNoList(disk), /belongs to n2, one of 2 ring members/);
+  assert.throws(() => requireNoMembersFile(disk), /belongs to n2, one of 2 ring members/);
 });
 
 test('a flipped bit, a truncation and a list without this node are reported as corruption', async () => {

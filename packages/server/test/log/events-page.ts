@@ -1,8 +1,8 @@
 /** Generates `docs/reference/events.md` from the event table. */
-import { EVENTS, type Event } from '../../src/log/events.ts';
+import { EVENTS, type LogEvent } from '../../src/log/events.ts';
 
 export function eventsPage(): string {
-  const rows = Object.entries<Event>(EVENTS).map(([name, { level, text, fields }]) => {
+  const rows = Object.entries<LogEvent>(EVENTS).map(([name, { level, text, fields }]) => {
     const shown = Object.entries(fields).map(([field, what]) => `\`${field}\`${what === '' ? '' : `: ${what}`}`);
     return `| \`${name}\` | ${level} | ${text} | ${shown.join('<br>')} |`;
   });

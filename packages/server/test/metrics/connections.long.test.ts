@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricsAddress } from '@torc/testkit/processes/metrics';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
@@ -12,7 +12,7 @@ import { exchangeRaw } from '../http/http-client.ts';
 
 const request = (path: string, headers = ''): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n${headers}\r\n`;
 
-describe('the metrics port', { skip: torcOnly, timeout: 300_000 }, () => {
+describe('the metrics port', { skip: skipUnlessTorc, timeout: 300_000 }, () => {
   let node: TorcProcess;
   let port: number;
   before(async () => {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricsAddress } from '@torc/testkit/processes/metrics';
-import { Place } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { Prometheus, prometheusMissing } from '../support/prometheus.ts';
@@ -29,10 +29,10 @@ function expand(query: string): string {
   return query.replaceAll('$job', 'torc').replaceAll('$instance', '.*').replaceAll('$__rate_interval', '1m');
 }
 
-describe('the Grafana dashboard', { skip: torcOnly || prometheusMissing }, () => {
+describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing }, () => {
   let ring: TorcRing;
   let prometheus: Prometheus;
-  const place = new Place();
+  const place = new ShellSandbox();
 
   before(async () => {
     ring = await TorcRing.start(2, undefined, '--metrics-port', '0');

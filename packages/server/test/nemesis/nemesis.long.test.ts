@@ -8,9 +8,9 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { NemesisClient } from '@torc/testkit/nemesis/client';
-import { ElectionWatch } from '@torc/testkit/nemesis/faults/election-watch';
+import { ElectionMonitor } from '@torc/testkit/nemesis/faults/election-monitor';
 import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
 import { until } from '@torc/testkit/until';
@@ -18,7 +18,7 @@ import { until } from '@torc/testkit/until';
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 
 test('five nodes that are killed and suspended under load lose no acknowledged write', {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
   timeout: 900_000,
 }, async (t) => {
   const report = await runNemesis({
@@ -52,13 +52,13 @@ test('five nodes that are killed and suspended under load lose no acknowledged w
 });
 
 test('a stall outside the fault periods is reported as an unexplained election', {
-  skip: torcOnly,
+  skip: skipUnlessTorc,
   timeout: 600_000,
 }, async (t) => {
   const ring = new NemesisRing();
   t.after(() => ring.remove(false));
   await ring.start({ nodes: 3, hasProxies: false, hasSmallDisks: false, flags: [] });
-  const elections = new ElectionWatch(ring.machines);
+  const elections = new ElectionMonitor(ring.machines);
   const over = new AbortController();
   t.after(() => over.abort());
   const watching = elections.watch(Number.POSITIVE_INFINITY, over.signal);

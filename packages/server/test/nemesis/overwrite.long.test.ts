@@ -7,13 +7,13 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { NemesisClient } from '@torc/testkit/nemesis/client';
-import { judgeHistories } from '@torc/testkit/nemesis/ordered-load';
+import { checkLinearizability } from '@torc/testkit/nemesis/linearizability-load';
 import { SlotHistory } from '@torc/testkit/nemesis/slot-history';
 
 /** Five nodes, so that the node which receives a command need not be a replica of its key. */
@@ -153,10 +153,10 @@ async function round(ring: TorcRing, fault: Fault): Promise<number> {
     });
   }
   await Promise.all([overwritten, ...contests.map(({ written }) => written)]);
-  for (const node of ring.nodes) if (!node.isRunning && node.ending === 'SIGKILL') await node.restart();
-  for (let number = 1; number <= NODES; number += 1) await ring.sees(number, NODES);
+  for (const node of ring.nodes) if (!node.isRunning && node.exitStatus === 'SIGKILL') await node.restart();
+  for (let number = 1; number <= NODES; number += 1) await ring.waitForNodesUp(number, NODES);
   using reader = new NemesisClient(ring.ports, random, true);
-  const disorders = await judgeHistories(cast.histories, reader);
+  const disorders = await checkLinearizability(cast.histories, reader);
   assert.equal(
     disorders.length,
     0,
@@ -165,7 +165,7 @@ async function round(ring: TorcRing, fault: Fault): Promise<number> {
   return contests.filter(({ isHit }) => isHit).length;
 }
 
-describe('a retried write does not undo a later write when', { skip: torcOnly }, () => {
+describe('a retried write does not undo a later write when', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
     process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;

@@ -13,7 +13,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { until } from '@torc/testkit/until';
 import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
-import { whyNoSmallDisk } from '@torc/testkit/nemesis/faults/small-disk';
+import { whyTmpfsIsUnavailable } from '@torc/testkit/nemesis/faults/small-disk';
 
 const MB = 1_000_000;
 const VALUE_BYTES = 10_000;
@@ -27,7 +27,7 @@ const FLAGS = ['--memtable', '8mb', '--log-bytes', '32mb', '--reserve', '8mb'];
 const [WRITTEN_BYTES, TTL_SECONDS] = process.argv.includes('--whole') ? [2000 * MB, 5] : [100 * MB, 1];
 
 test('a ring on small disks frees the space of expired values that nobody reads', {
-  skip: whyNoSmallDisk() ?? false,
+  skip: whyTmpfsIsUnavailable() ?? false,
 }, async (t) => {
   const ring = new NemesisRing();
   t.after(() => ring.remove(false));

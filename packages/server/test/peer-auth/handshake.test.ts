@@ -7,23 +7,23 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import {
   AcceptorHandshake,
-  type AcceptorSide,
+  type AcceptorCredentials,
   DialerHandshake,
-  type Opening,
-  type Side,
-  type Step,
+  type OpeningMessage,
+  type HandshakeCredentials,
+  type HandshakeStep,
 } from '../../src/peer-auth/handshake.ts';
 
 const [OLD, NEW, OTHER] = ['o', 'n', 'x'].map((letter) => letter.repeat(32)) as [string, string, string];
-const OPENING: Opening = { purpose: 'frames', method: 'secret', from: 'n1', to: 'n2', nonce: '1'.repeat(32) };
+const OPENING: OpeningMessage = { purpose: 'frames', method: 'secret', from: 'n1', to: 'n2', nonce: '1'.repeat(32) };
 
 interface Parties {
-  readonly opening?: Partial<Opening>;
-  readonly dialer?: Partial<Side>;
-  readonly acceptor?: Partial<AcceptorSide>;
+  readonly opening?: Partial<OpeningMessage>;
+  readonly dialer?: Partial<HandshakeCredentials>;
+  readonly acceptor?: Partial<AcceptorCredentials>;
 }
 
-function acceptorOf(more: Partial<AcceptorSide> = {}): AcceptorHandshake {
+function acceptorOf(more: Partial<AcceptorCredentials> = {}): AcceptorHandshake {
   return new AcceptorHandshake({
     node: 'n2',
     methods: ['secret'],
@@ -33,7 +33,7 @@ function acceptorOf(more: Partial<AcceptorSide> = {}): AcceptorHandshake {
   });
 }
 
-function verdictOf({ end }: Step): string {
+function verdictOf({ end }: HandshakeStep): string {
   if (end === undefined) return 'waits';
   return 'peer' in end ? `takes ${end.peer}` : end.refusal;
 }
@@ -52,7 +52,7 @@ function run(
   const lines: string[] = [];
   for (let line: string | undefined = dials.firstLine; line !== undefined; ) {
     const hearer = lines.push(line) % 2 === 1 ? 1 : 0;
-    const step: Step = sides[hearer].heard(meddle(line, lines.length - 1));
+    const step: HandshakeStep = sides[hearer].receive(meddle(line, lines.length - 1));
     verdicts[hearer] = verdictOf(step);
     line = step.say;
   }

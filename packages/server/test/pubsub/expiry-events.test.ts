@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NextVersion, ReadView } from '@torc/node/store/views';
-import { DISCOVERIES } from '@torc/testkit/clients/expiry-discoveries';
-import { PlainClient } from '../resp-server/plain-client.ts';
-import { RespWorld } from '../resp-server/resp-world.ts';
+import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
+import { PlainClient } from '../simulated-server/plain-client.ts';
+import { RespWorld } from '../simulated-server/resp-world.ts';
 
 /** Longer than the interval of background expiry. */
 const SWEPT_MS = 2000;
@@ -36,7 +36,7 @@ class Listener {
   }
 }
 
-for (const { setup, commands, events } of DISCOVERIES) {
+for (const { setup, commands, events } of LAZY_EXPIRY_CASES) {
   test(`${commands.join('; ')} sends the expected events for a key from ${setup} that has expired`, async () => {
     const listener = await Listener.open();
     await listener.eventsOf([setup], 30);

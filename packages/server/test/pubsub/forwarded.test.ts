@@ -4,15 +4,15 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { argsFrom } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
-import { writeArg } from '@torc/commands/key-access';
+import { writeKeyFromArg } from '@torc/commands/key-access';
 import { runCommand } from '@torc/commands/run-command';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { family, type Row } from '@torc/commands/table/row';
+import { commandFamily, type Row } from '@torc/commands/table/row';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { until } from '@torc/testkit/until';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { Line } from '../differential/pair.ts';
-import { LedTalk } from '../support/led-talk.ts';
+import { RespConnection } from '../differential/pair.ts';
+import { MemberWithClient } from '../support/member-with-client.ts';
 
 /** Stands for a script: it has a key, and runs PUBLISH as a nested command. The value `fail` makes it throw. */
 const announce: Row = {
@@ -23,31 +23,34 @@ const announce: Row = {
   writes: true,
   keySpecs: [{ flags: ['OW', 'update'] }],
   run(call): void {
-    runCommand(call.nested(argsFrom(['PUBLISH', 'c', call.copy(2)]), call.db), COMMANDS.named('publish') as Command);
+    runCommand(
+      call.nested(argsFrom(['PUBLISH', 'c', call.copy(2)]), call.db),
+      COMMANDS.findByName('publish') as Command,
+    );
     if (call.isWord(2, 'fail')) throw new Refusal('value-too-long', 'the command failed');
-    writeArg(call, 1, 2);
+    writeKeyFromArg(call, 1, 2);
   },
 };
 
 describe('publishing from forwarded commands', () => {
-  let talk: LedTalk;
+  let talk: MemberWithClient;
   const heard: string[] = [];
   before(async () => {
-    talk = await LedTalk.begin(new CommandTable([...COMMANDS.rows, ...family('string', [announce])]));
+    talk = await MemberWithClient.begin(new CommandTable([...COMMANDS.rows, ...commandFamily('string', [announce])]));
     const subscriber = new Subscriber(({ payload }) => void heard.push(Buffer.from(payload).toString()));
     talk.node.server.node.broker.subscriptions.add(subscriber, 'channel', 'c');
     // These replies tell the connection that replies are small, so that it lets several commands run at once.
     for (let n = 0; n < 12; n += 1) await talk.ask('SET warm up');
   });
   beforeEach(() => {
-    talk.mend();
+    talk.stopIntercepting();
     heard.length = 0;
   });
   after(() => talk[Symbol.asyncDispose]());
 
   test('messages keep the order of the pipeline, even if the leaders reply in reverse', async () => {
     const held: (() => void)[] = [];
-    talk.node.leaders.meddling = (_command, _ended, carry) => void held.push(carry);
+    talk.node.leaders.interceptor = (_command, _ended, carry) => void held.push(carry);
     const replies = talk.ask('PUBLISH c 1', 'ANNOUNCE a 2', 'PUBLISH c 3', 'ANNOUNCE b 4', 'PUBLISH c 5');
     await until('both commands are forwarded', 10_000, () => held.length === 2 || undefined);
     assert.deepEqual(heard, ['1']);
@@ -67,7 +70,7 @@ describe('publishing from forwarded commands', () => {
     const transaction = ['MULTI', 'SET a 1', 'SET b 1', 'PUBLISH c all', 'EXEC'];
     await talk.ask(...transaction);
     let parts = 0;
-    talk.node.leaders.meddling = (_command, ended, carry) =>
+    talk.node.leaders.interceptor = (_command, ended, carry) =>
       (parts += 1) === 1 ? carry() : ended({ outcome: 'unknown', text: 'the leader failed' });
     assert.match((await talk.ask(...transaction)).at(-1) ?? '', /\+"OK" -"UNKNOWN.*-"ERR the message was not sent/);
     assert.deepEqual(heard, ['all']);
@@ -84,7 +87,7 @@ describe('publishing from forwarded commands', () => {
   });
 
   test('under CLIENT REPLY OFF, messages keep their order too', async () => {
-    const line = await Line.open(talk.node.port);
+    const line = await RespConnection.open(talk.node.port);
     const commands = ['CLIENT REPLY OFF', 'ANNOUNCE a 1', 'PUBLISH c 2', 'CLIENT REPLY ON'];
     await line.send(
       commands.map((command) => command.split(' ')),

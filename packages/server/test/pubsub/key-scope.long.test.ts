@@ -1,17 +1,19 @@
 /** With `--key-scope node`, PUBSUB and keyspace events cover one node, so that a cluster client can add them up. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { Line } from '../differential/pair.ts';
+import { RespConnection } from '../differential/pair.ts';
 import { line, type ReplyTree } from '../differential/reply-tree.ts';
 
-test('each keyspace event is delivered on exactly one node, and a published message on all', { skip: torcOnly }, async () => {
+test('each keyspace event is delivered on exactly one node, and a published message on all', {
+  skip: skipUnlessTorc,
+}, async () => {
   await using ring = await TorcRing.start(2, undefined, '--key-scope', 'node', '--notify-keyspace-events', 'E$');
-  await ring.balanced();
-  const subscribers = await Promise.all(ring.ports.map((port) => Line.open(port)));
+  await ring.waitUntilBalanced();
+  const subscribers = await Promise.all(ring.ports.map((port) => RespConnection.open(port)));
   for (const subscriber of subscribers) await subscriber.send([['SUBSCRIBE', '__keyevent@0__:set', 'end']], 2);
-  const writer = await Line.open(ring.node(1).port);
+  const writer = await RespConnection.open(ring.node(1).port);
   assert.deepEqual((await writer.send([['PUBSUB', 'NUMSUB', 'end']])).map(line), ['*[$"end" :"1"]']);
   const keys = Array.from({ length: 40 }, (_, n) => `key${n}`);
   await writer.send([...keys.map((key) => ['SET', key, 'value']), ['PUBLISH', 'end', 'end']]);

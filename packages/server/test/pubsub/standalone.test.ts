@@ -1,8 +1,8 @@
 /** Publish and subscribe on one node with virtual time: waiting for commits, slow subscribers and limits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PlainClient } from '../resp-server/plain-client.ts';
-import { RespWorld, type RespWorldOptions } from '../resp-server/resp-world.ts';
+import { PlainClient } from '../simulated-server/plain-client.ts';
+import { RespWorld, type RespWorldOptions } from '../simulated-server/resp-world.ts';
 
 const MIB = 1024 * 1024;
 const SLOW_DISK: RespWorldOptions = { always: ['sync-on-the-pool'], disk: { faults: { laterMs: [50, 50] } } };

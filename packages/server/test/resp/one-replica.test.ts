@@ -8,20 +8,20 @@ import { hexText } from '@torc/base/hex';
 import { stampAt, wallMsOf } from '@torc/base/record/dot';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { TorcServer } from '../../src/server.ts';
-import { Line } from '../differential/pair.ts';
+import { RespConnection } from '../differential/pair.ts';
 import { line as textOf } from '../differential/reply-tree.ts';
-import { LedNode } from '../support/led-node.ts';
+import { InProcessMember } from '../support/in-process-member.ts';
 
 const REFUSED = '-"LEVEL two requires 2 replicas, but the partition has 1"';
 
-for (const isLone of [true, false]) {
-  describe(isLone ? 'a standalone node' : 'a one-member ring', () => {
+for (const isStandalone of [true, false]) {
+  describe(isStandalone ? 'a standalone node' : 'a one-member ring', () => {
     let dataDirectory: string;
-    let server: TorcServer | LedNode;
+    let server: TorcServer | InProcessMember;
     before(async () => {
       dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
       const options = { dataDirectory, host: '127.0.0.1', port: 0, maxConnections: 100, version: '0' };
-      server = await (isLone ? TorcServer.start(options) : LedNode.start(options));
+      server = await (isStandalone ? TorcServer.start(options) : InProcessMember.start(options));
     });
     after(async () => {
       await (server instanceof TorcServer ? server.close() : server[Symbol.asyncDispose]());
@@ -30,7 +30,7 @@ for (const isLone of [true, false]) {
 
     /** Sends the commands over a new connection, and returns the replies as text. */
     async function ask(...commands: string[]): Promise<string[]> {
-      const line = await Line.open(server.port);
+      const line = await RespConnection.open(server.port);
       const replies = await line.send(commands.map((command) => command.split(' ')));
       line.socket.destroy();
       return replies.map((reply) => textOf(reply));
@@ -38,7 +38,7 @@ for (const isLone of [true, false]) {
 
     test('a write supersedes only its context, and is found by its id', async () => {
       const [put = '', got = ''] = await ask('TORC.PUT k first MET', 'TORC.GET k MET');
-      const [name, replicas] = isLone ? ['1', ''] : ['n1', '$"n1"'];
+      const [name, replicas] = isStandalone ? ['1', ''] : ['n1', '$"n1"'];
       assert.equal(put.replace(/:\d+/, ''), `*[$"dot" $"${name}" $"homes" *[${replicas}] $"met" $"linearizable"]`);
       const context = /^\*\[\$"linearizable" \$"([\da-f]+)" \$"first"\]$/.exec(got)?.[1] ?? '';
       await ask(`TORC.PUT k left CONTEXT ${context} ID a`, `TORC.PUT k right CONTEXT ${context}`);
@@ -62,8 +62,11 @@ for (const isLone of [true, false]) {
     });
 
     test('TORC.LEVEL without arguments fails only on a standalone node, as old clients expect', async () => {
-      const alone = '-"ERR this node is alone (standalone), and this command requires a ring; see torc start --help"';
-      assert.deepEqual(await ask('TORC.LEVEL'), [isLone ? alone : '*[$"read" $"quorum" $"write" $"quorum"]']);
+      const standaloneError =
+        '-"ERR this node is alone (standalone), and this command requires a ring; see torc start --help"';
+      assert.deepEqual(await ask('TORC.LEVEL'), [
+        isStandalone ? standaloneError : '*[$"read" $"quorum" $"write" $"quorum"]',
+      ]);
     });
 
     test('every level that one replica satisfies is served', async () => {

@@ -4,13 +4,13 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { Resident } from '@torc/testkit/processes/resident';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
-const options = { skip: torcOnly, timeout: 300_000 };
+const options = { skip: skipUnlessTorc, timeout: 300_000 };
 const LIMIT_MS = 30_000;
 
 /** Generous, because test machines are shared. A script that blocked the main thread would never let PING through. */
@@ -35,12 +35,12 @@ const OVER_A_LIMIT = [
 
 test('a script at its memory limit takes no more memory than the sizing formula says', {
   ...options,
-  skip: torcOnly || (process.platform !== 'linux' && 'reads /proc'),
+  skip: skipUnlessTorc || (process.platform !== 'linux' && 'reads /proc'),
 }, async () => {
   const manual = readFileSync(new URL('../../../../docs/operating/install.md', import.meta.url), 'utf8');
   const statedMiB = Number(/(\d+) MiB for each long script/.exec(manual)?.[1]);
   await using node = await TorcProcess.start();
-  const resident = new Resident(node.pid);
+  const resident = new ResidentMemoryMeter(node.pid);
   assert.match(await ask(node, 'EVAL', 'local t = {} for i = 1, 1e8 do t[i] = {i} end', '0'), /bytes of memory/);
   const grownMiB = resident.peakGrownBytes / 2 ** 20;
   assert.ok(grownMiB <= statedMiB, `${grownMiB} MiB, and the manual says ${statedMiB}`);

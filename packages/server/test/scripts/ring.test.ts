@@ -2,20 +2,20 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { sha1Hex } from '@torc/base/sha1';
-import { Line } from '../differential/pair.ts';
+import { RespConnection } from '../differential/pair.ts';
 import { line } from '../differential/reply-tree.ts';
-import { LedRing } from '../support/led-ring.ts';
+import { InProcessRing } from '../support/in-process-ring.ts';
 
 /** Enough keys that every node leads some of them. */
 const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 
 describe('scripts on a ring', () => {
-  let ring: LedRing;
-  before(async () => (ring = await LedRing.start()));
+  let ring: InProcessRing;
+  before(async () => (ring = await InProcessRing.start()));
   after(() => ring[Symbol.asyncDispose]());
 
   async function ask(node: number, ...commands: string[][]): Promise<string[]> {
-    const connection = await Line.open(ring.nodes[node]?.port ?? 0);
+    const connection = await RespConnection.open(ring.nodes[node]?.port ?? 0);
     const replies = await connection.send(commands);
     connection.socket.destroy();
     return replies.map((reply) => line(reply));

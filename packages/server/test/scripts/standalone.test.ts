@@ -1,9 +1,9 @@
 /** Scripts on one node with virtual time: cold keys, the frozen clock, limits, and scripts that move to a worker. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { valueOf } from '../resp-server/cold-keys.ts';
-import { PlainClient } from '../resp-server/plain-client.ts';
-import { RespWorld, type RespWorldOptions } from '../resp-server/resp-world.ts';
+import { coldValueOf } from '../simulated-server/cold-keys.ts';
+import { PlainClient } from '../simulated-server/plain-client.ts';
+import { RespWorld, type RespWorldOptions } from '../simulated-server/resp-world.ts';
 
 /** `PlainClient` separates arguments by spaces, so a script's own spaces become tabs. */
 function evalOf(source: string, ...keys: string[]): string {
@@ -68,12 +68,15 @@ for (const always of [[], ['script-runs-long']]) {
     test('keys on disk cause neither a Lua error nor a second write', async () => {
       const engine = { blockBytes: 256 };
       const world = await RespWorld.open({ always: [...always, 'read-on-the-pool'], engine });
-      await ask(world, ...Array.from({ length: 30 }, (_, n) => `SET cold${n} ${valueOf(n)}`));
+      await ask(world, ...Array.from({ length: 30 }, (_, n) => `SET cold${n} ${coldValueOf(n)}`));
       await world.scheduler.settle(world.node.flush());
       const source = `local runs = redis.call('INCR', 'runs')
         local ok, declared = pcall(redis.call, 'GET', KEYS[1])
         return runs .. declared .. redis.pcall('GET', 'cold20')`;
-      assert.deepEqual(await ask(world, evalOf(source, 'cold3'), 'GET runs'), [`1${valueOf(3)}${valueOf(20)}`, '1']);
+      assert.deepEqual(await ask(world, evalOf(source, 'cold3'), 'GET runs'), [
+        `1${coldValueOf(3)}${coldValueOf(20)}`,
+        '1',
+      ]);
     });
 
     test('a transaction with a script runs once, and its messages follow the commit', async () => {

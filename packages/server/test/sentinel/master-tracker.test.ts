@@ -1,7 +1,7 @@
 /** The rules by which a node changes the master that it names, and the events that announce it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MasterTracker, SETTLE_MS } from '../../src/admin/sentinel/master-tracker.ts';
+import { MasterTracker, MASTER_SWITCH_DELAY_MS } from '../../src/admin/sentinel/master-tracker.ts';
 import type { RingSnapshot } from '../../src/admin/sentinel/ring-snapshot.ts';
 
 /** Builds a snapshot from names in order of preference. `-` marks a node that is down, and `~` a quiesced one. */
@@ -31,11 +31,11 @@ test('a live master is replaced only after the same node has continuously been t
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, 'b a c', 0), []);
   assert.deepEqual(events(tracker, 'a b c', 1), []);
-  assert.deepEqual(events(tracker, 'b a c', SETTLE_MS), []);
-  assert.deepEqual(events(tracker, 'c a b', 2 * SETTLE_MS), []);
-  assert.deepEqual(events(tracker, 'c a b', 3 * SETTLE_MS - 1), []);
+  assert.deepEqual(events(tracker, 'b a c', MASTER_SWITCH_DELAY_MS), []);
+  assert.deepEqual(events(tracker, 'c a b', 2 * MASTER_SWITCH_DELAY_MS), []);
+  assert.deepEqual(events(tracker, 'c a b', 3 * MASTER_SWITCH_DELAY_MS - 1), []);
   assert.equal(tracker.masterIn(ring('c a b'))?.name, 'a');
-  assert.deepEqual(events(tracker, 'c a b', 3 * SETTLE_MS), ['+switch-master a c', '+slave a c']);
+  assert.deepEqual(events(tracker, 'c a b', 3 * MASTER_SWITCH_DELAY_MS), ['+switch-master a c', '+slave a c']);
 });
 
 test('replicas are announced when they join, fail and return', () => {
@@ -53,7 +53,7 @@ test('a node without a majority names itself when asked, but announces nothing',
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, '-a -b c', 0), []);
   assert.equal(tracker.masterIn(ring('-a -b c'))?.name, 'c');
-  assert.deepEqual(events(tracker, 'a b c', 2 * SETTLE_MS), []);
+  assert.deepEqual(events(tracker, 'a b c', 2 * MASTER_SWITCH_DELAY_MS), []);
   assert.equal(tracker.masterIn(ring('a b c'))?.name, 'a');
 });
 

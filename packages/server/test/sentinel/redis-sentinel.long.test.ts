@@ -4,15 +4,15 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { SecretFiles } from '@torc/testkit/clients/acl-client';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
-import { freePorts, freeRow } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { freePorts, freePortRange } from '@torc/testkit/processes/free-ports';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { joined } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { Line } from '../differential/pair.ts';
+import { RespConnection } from '../differential/pair.ts';
 import { line } from '../differential/reply-tree.ts';
 
 const LIMIT_MS = 120_000;
@@ -29,7 +29,7 @@ async function startNodes(
   count: number,
   flagsOf: (name: string, ports: Ports) => Promise<readonly string[]>,
 ): Promise<Ports[]> {
-  const first = await freeRow(4 * count);
+  const first = await freePortRange(4 * count);
   const all = Array.from({ length: count }, (_, at) => first + 4 * at);
   const peers = all.map((port, at) => `n${at + 1}=127.0.0.1:${port + 3}/resp=${port}`).join();
   const started = all.map(async (port, at) => {
@@ -37,7 +37,7 @@ async function startNodes(
     const ring = count === 1 ? [] : ['--bootstrap', '--node', name, '--peers', peers];
     const own = ['--port', String(port), '--sentinel-port', String(ports.sentinel), ...(await flagsOf(name, ports))];
     const node = stack.use(await TorcProcess.start(...ring, ...own));
-    if (count > 1) await joined(node);
+    if (count > 1) await waitUntilJoined(node);
     return ports;
   });
   return Promise.all(started);
@@ -67,7 +67,7 @@ async function startRedis(stack: AsyncDisposableStack): Promise<number> {
 }
 
 async function repliesOf(port: number, ...commands: readonly string[]): Promise<string[]> {
-  const connection = await Line.open(port);
+  const connection = await RespConnection.open(port);
   const replies = await connection.send(commands.map((command) => command.split(' ')));
   connection.socket.destroy();
   return replies.map(line);
@@ -89,7 +89,7 @@ const QUERIES = [
   'PING',
 ];
 
-test('replies have the form of a real Sentinel', { skip: torcOnly || redisServerMissing }, async () => {
+test('replies have the form of a real Sentinel', { skip: skipUnlessTorc || redisServerMissing }, async () => {
   await using stack = new AsyncDisposableStack();
   const [redis, [n1, n2]] = await Promise.all([
     startRedis(stack),
@@ -108,7 +108,7 @@ test('replies have the form of a real Sentinel', { skip: torcOnly || redisServer
   assert.match((await repliesOf(n1.client, 'SENTINEL sentinels cache')).join(), new RegExp(`"${n2.client}"`));
 });
 
-describe('with a password and TLS', { skip: torcOnly }, () => {
+describe('with a password and TLS', { skip: skipUnlessTorc }, () => {
   for (const count of [1, 2]) {
     test(`${count} node(s) answer after a login, with ports of the kind that the client uses`, async () => {
       await using stack = new AsyncDisposableStack();
@@ -133,7 +133,7 @@ describe('with a password and TLS', { skip: torcOnly }, () => {
   }
 });
 
-test('startup fails if the Sentinel port is in use', { skip: torcOnly }, async () => {
+test('startup fails if the Sentinel port is in use', { skip: skipUnlessTorc }, async () => {
   await using other = await TorcProcess.start();
   await assert.rejects(TorcProcess.start('--sentinel-port', String(other.port)), /choose another with --sentinel-port/);
 });

@@ -1,7 +1,7 @@
 /** Sentinel's queries and events on a simulated ring, while nodes fail, are cut off and leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SETTLE_MS } from '../../src/admin/sentinel/master-tracker.ts';
+import { MASTER_SWITCH_DELAY_MS } from '../../src/admin/sentinel/master-tracker.ts';
 import { type Name, type Pipeline, type PlainReply, SimRing } from '../transcripts/sim-ring.ts';
 
 async function masterAt(node: Pipeline): Promise<PlainReply | undefined> {
@@ -45,7 +45,7 @@ test('when the master is killed, each node notifies its own subscribers once, wi
   await ring.pass(1000);
   for (const messages of heard) assert.match(messages.join('|'), /^\+switch-master mymaster n1 7379 n[23] 7379$/);
   assert.ok((await listAt(ring.pipeline('n3'), 'replicas')).includes('n1 s_down,slave,disconnected'));
-  await ring.pass(SETTLE_MS + 3000);
+  await ring.pass(MASTER_SWITCH_DELAY_MS + 3000);
   for (const name of ['n2', 'n3'] as const)
     assert.equal(await masterAt(ring.pipeline(name)), await leaderAt(ring.pipeline(name)));
 });
@@ -70,11 +70,11 @@ test('an isolated node attracts no clients, and reports that it has no quorum', 
   const ring = await SimRing.start(3);
   const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master');
   ring.network.isolate(['n3']);
-  await ring.pass(2 * SETTLE_MS);
+  await ring.pass(2 * MASTER_SWITCH_DELAY_MS);
   assert.match(String((await ring.pipeline('n3')('SENTINEL ckquorum mymaster'))[0]), /^-NOQUORUM 1 usable/);
   assert.match(String((await ring.pipeline('n2')('SENTINEL ckquorum mymaster'))[0]), /^OK 2 usable/);
   ring.network.heal();
-  await ring.pass(2 * SETTLE_MS);
+  await ring.pass(2 * MASTER_SWITCH_DELAY_MS);
   assert.deepEqual(heard, []);
 });
 

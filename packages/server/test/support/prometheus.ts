@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freeRow } from '@torc/testkit/processes/free-ports';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { until } from '@torc/testkit/until';
 
 /** A reason to skip the test if Prometheus cannot be run here, or false. */
@@ -30,7 +30,7 @@ export class Prometheus implements AsyncDisposable {
   /** Scrapes each `host:port` once a second, under the job name `torc`. */
   static async start(targets: readonly string[]): Promise<Prometheus> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-prometheus-'));
-    const address = `127.0.0.1:${await freeRow(1)}`;
+    const address = `127.0.0.1:${await freePortRange(1)}`;
     const job = { job_name: 'torc', scrape_interval: '1s', static_configs: [{ targets }] };
     await writeFile(join(folder, 'config.yml'), JSON.stringify({ scrape_configs: [job] }));
     const flags = ['--config.file=config.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { createPrivateKey } from 'node:crypto';
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { peerCredentials } from '../../src/peer-auth/peer-credentials.ts';
+import { loadPeerCredentials } from '../../src/peer-auth/peer-credentials.ts';
 import type { CredentialFiles } from '../../src/process/credential-files.ts';
-import { makeAuthority } from '../../src/tls/authority.ts';
+import { createAuthority } from '../../src/tls/authority.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { daysLeft } from '../../src/tls/expiry.ts';
 import { DAY_MS, type IssuedFiles, TestAuthority } from '@torc/testkit/processes/certificates';
@@ -52,7 +52,7 @@ test('changed files are reloaded once they match each other, and a persistent er
   const certificates = loadCertificates(old);
   const heard: string[] = [];
   const look = (): void =>
-    certificates.look({ reloaded: () => heard.push('reloaded'), failed: (problem) => heard.push(problem) });
+    certificates.poll({ reloaded: () => heard.push('reloaded'), failed: (problem) => heard.push(problem) });
   const days = (): number => daysLeft(certificates.value, Date.now()).certificateDays;
   const renewed = await authority.node('n1', { endsMs: Date.now() + 200.5 * DAY_MS });
   writeFileSync(old.keyFile, old.pem.key);
@@ -71,8 +71,8 @@ test('changed files are reloaded once they match each other, and a persistent er
 function reload<T>(files: CredentialFiles<T>): string {
   const heard: string[] = [];
   const listener = { reloaded: () => heard.push('reloaded'), failed: (problem: string) => heard.push(problem) };
-  files.look(listener);
-  files.look(listener);
+  files.poll(listener);
+  files.poll(listener);
   return heard.join();
 }
 
@@ -91,7 +91,7 @@ test('a certificate or authority that clients could not use does not replace a g
   await authority.client('n1');
   assert.match(reload(certificates), /n1\.crt is not a server certificate/);
   await authority.node('n1');
-  writeFileSync(files.caFile, (await makeAuthority(Date.now() - DAY_MS)).cert);
+  writeFileSync(files.caFile, (await createAuthority(Date.now() - DAY_MS)).cert);
   assert.match(reload(certificates), /ca\.crt contains no currently valid CA certificate/);
   writeFileSync(files.caFile, authority.cert);
 
@@ -136,7 +136,7 @@ test('a reloaded peer secrets file must keep one of the current secrets', async 
   using authority = await TestAuthority.make();
   const [path, first, second] = [`${authority.folder}/secret`, 'a'.repeat(64), 'b'.repeat(64)];
   writeFileSync(path, first);
-  const secrets = peerCredentials({ peerSecretFile: path }, undefined).secrets ?? assert.fail();
+  const secrets = loadPeerCredentials({ peerSecretFile: path }, undefined).secrets ?? assert.fail();
   writeFileSync(path, second);
   assert.match(reload(secrets), /contains none of the current secrets/);
   assert.deepEqual(secrets.value, [first]);

@@ -11,7 +11,7 @@ import { loadCertificates } from '../../src/tls/certificates.ts';
 import { TlsAcceptor } from '../../src/tls/tls-acceptor.ts';
 import { DAY_MS, TestAuthority, tlsPortOf, type IssuedFiles } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { torcOnly } from '@torc/testkit/processes/launch';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -24,7 +24,7 @@ async function ping(port: number, options: ConnectionOptions): Promise<string> {
   return textOf(await client.command('PING'));
 }
 
-describe('the TLS port', { skip: torcOnly }, () => {
+describe('the TLS port', { skip: skipUnlessTorc }, () => {
   let authority: TestAuthority;
   let other: TestAuthority;
   let own: IssuedFiles;
@@ -70,7 +70,9 @@ describe('the TLS port', { skip: torcOnly }, () => {
     await assert.rejects(plain.command('PING'));
     using client = await RawClient.connectTls(port, app.pem);
     assert.match(textOf(await client.command('INFO', 'torc')), /torc_tls_handshakes_failed:4\r/);
-    await node.says(/"event":"handshake-failed","client":"127.0.0.1","why":"the remote side sent no certificate"/);
+    await node.waitForOutput(
+      /"event":"handshake-failed","client":"127.0.0.1","why":"the remote side sent no certificate"/,
+    );
   });
 
   test('loads a renewed certificate without dropping connections, and reports the days until it expires', async () => {
@@ -88,7 +90,7 @@ describe('the TLS port', { skip: torcOnly }, () => {
 
   test('can replace the plain port, with optional client certificates', async () => {
     const [only = 0] = await freePorts(1);
-    await using alone = await TorcProcess.start(
+    await using tlsOnly = await TorcProcess.start(
       '--tls-port',
       `${only}`,
       '--tls-auth-clients',
@@ -96,11 +98,11 @@ describe('the TLS port', { skip: torcOnly }, () => {
       ...own.flags,
     );
     const ca = authority.cert;
-    assert.equal(alone.port, only);
+    assert.equal(tlsOnly.port, only);
     assert.deepEqual([await ping(only, { ca }), await ping(only, app.pem)], ['PONG', 'PONG']);
     await assert.rejects(ping(only, { ...(await other.client('app')).pem, ca }));
     using silent = await RawClient.connect(only);
-    assert.equal(await alone.stop(), 0, 'a handshake that never comes does not hold up a stop');
+    assert.equal(await tlsOnly.stop(), 0, 'a handshake that never comes does not hold up a stop');
     await silent.closed;
   });
 

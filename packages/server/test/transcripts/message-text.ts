@@ -1,17 +1,23 @@
 /** Formats messages between nodes as readable text, using the production decoders. */
 import { decodeRecord } from '@torc/base/record/codec';
 import { decodeGossip } from '@torc/cluster/gossip/codec';
-import { decodeLeader } from '@torc/cluster/replication/codec/codec';
-import { unpack } from '@torc/cluster/replication/codec/entries';
-import type { Ballot, Append, HintMessage, Inventory, Message } from '@torc/cluster/replication/messages';
-import type { Position } from '@torc/cluster/replication/position';
+import { decodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
+import { unpackEntries } from '@torc/cluster/replication/codec/entries';
+import type {
+  ElectionMessage,
+  Append,
+  HintMessage,
+  ReplicaInventory,
+  Message,
+} from '@torc/cluster/replication/messages';
+import type { LogPosition } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
 import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
-import { ChangeReader } from '@torc/node/replication/copies/change-list';
-import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/command-codec';
+import { ChangeReader } from '@torc/node/replication/replica-store/change-list';
+import { decodeCommandMessage, type ForwardedCommand } from '@torc/node/routing/command-codec';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { decodeMessage } from '@torc/wire/peer/codec';
-import { argsOf } from '@torc/commands/routing/body';
+import { decodeArgs } from '@torc/commands/routing/wire-format';
 import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
 
 const MAX_LISTED = 3;
@@ -19,7 +25,7 @@ const MAX_LISTED = 3;
 /** Describes a message. Returns no lines for heartbeats, gossip, greetings and topology messages. */
 export function messageLines(bytes: Uint8Array): readonly string[] {
   const message = decodeMessage(bytes, 0, bytes.length);
-  if (message.kind === 'lead') return leaderLines(decodeLeader(message.body));
+  if (message.kind === 'lead') return leaderLines(decodeReplicationMessage(message.body));
   if (message.kind === 'build-tree') return ['build your Merkle tree'];
   if (message.kind === 'open-tree') return [`${nodesText(message.nodes)}: what is below?`];
   if (message.kind === 'tree-nodes') return [`digests of ${nodesText(message.nodes.map(({ node }) => node))}`];
@@ -27,7 +33,7 @@ export function messageLines(bytes: Uint8Array): readonly string[] {
   const run = decodeCommandMessage(message.body);
   if (run.type === 'commands') return run.commands.map(commandText);
   return run.results.map(
-    ({ what, reply }) => `result: ${what === 'answered' && reply.length > 0 ? replyText(reply.view()) : what}`,
+    ({ kind: what, reply }) => `result: ${what === 'answered' && reply.length > 0 ? replyText(reply.view()) : what}`,
   );
 }
 
@@ -51,10 +57,10 @@ export function replyText(bytes: Uint8Array): string {
   return textOf(reader.next());
 }
 
-function commandText({ body, isAgain, isFetch }: SentCommand): string {
+function commandText({ body, isRetry: isAgain, isFetch }: ForwardedCommand): string {
   if (isFetch) return `fetch ${changesText(body)}`;
   if (body.length === 0) return 'do you lead?';
-  const { bytes, starts, ends, count } = argsOf(body);
+  const { bytes, starts, ends, count } = decodeArgs(body);
   const words = Array.from({ length: count }, (_, i) => text(bytes.subarray(starts[i], ends[i])));
   return `forward ${words.join(' ')}${isAgain ? ' (may have run)' : ''}`;
 }
@@ -71,7 +77,7 @@ function leaderLines(message: Message): readonly string[] {
 function appendText(append: Append): string {
   return [
     `append #${append.number}, committed to #${append.committed}`,
-    ...unpack(append.entries).map(({ changes }) => changesText(changes)),
+    ...unpackEntries(append.entries).map(({ changes }) => changesText(changes)),
     ...append.requests.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
     ...append.probes.map(() => 'how far is your copy?'),
     ...append.pieces.map(({ changes, isFirst }) => (isFirst ? 'a copy begins' : `piece ${changesText(changes)}`)),
@@ -79,7 +85,7 @@ function appendText(append: Append): string {
   ].join('; ');
 }
 
-function ballotLines({ voteRequests, votes, refusals }: Ballot): readonly string[] {
+function ballotLines({ voteRequests, votes, refusals }: ElectionMessage): readonly string[] {
   return [
     ...voteRequests.map(
       ({ isPreVote, term, position }) =>
@@ -99,7 +105,7 @@ function hintLines({ keep, kept, give, taken }: HintMessage): readonly string[] 
   ];
 }
 
-function inventoryText({ commit, tail }: Inventory): string {
+function inventoryText({ commit, tail }: ReplicaInventory): string {
   return `committed to ${positionText(commit)}, tail ${changesText(tail)}`;
 }
 
@@ -121,7 +127,7 @@ function nodesText(nodes: readonly number[]): string {
   return nodes.length > MAX_LISTED ? `${nodes.length} nodes` : nodes.map(pathOf).join(', ');
 }
 
-function positionText({ term, number }: Position): string {
+function positionText({ term, number }: LogPosition): string {
   return `#${number} of ${termText(term)}`;
 }
 

@@ -15,16 +15,16 @@ import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
 import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
-import { enginePorts } from '@torc/sim/runs/engine-setting';
+import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ScanScope } from '@torc/commands/routing/scan-scope';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RingHost, RingOptions } from '../../src/admin/ring-host.ts';
-import { FakeSocket } from '../resp-server/fake-socket.ts';
+import { FakeSocket } from '../simulated-server/fake-socket.ts';
 import { ErrorReply, type Reply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { messageLines, replyText } from './message-text.ts';
-import { tapped } from './tapped-transport.ts';
+import { tapTransport } from './tapped-transport.ts';
 
 const NAMES = ['n1', 'n2', 'n3', 'n4'] as const;
 const LATENCY = { baseMs: 1, jitterMs: 0, tailShare: 0, tailMs: 0 };
@@ -210,12 +210,12 @@ export class SimRing {
     const onSend = (to: string, bytes: Uint8Array): void => {
       if (this.#isShown) for (const line of this.#linesOf(bytes, name, to)) this.#note(name, to, line);
     };
-    const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+    const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
     const composed = compose(ports, listener, OPTIONS, {
       actor: NAMES.indexOf(name) + 1,
       topology: this.#topology,
       withoutMajority: this.#options.withoutMajority,
-      transport: (identity) => tapped(this.network.open({ host: name, clock, identity }), onSend),
+      transport: (identity) => tapTransport(this.network.open({ host: name, clock, identity }), onSend),
     });
     process.node = await this.#scheduler.settle(composed);
     process.server = serve(process.node, ports, this.#options);
@@ -244,7 +244,7 @@ function ringOf(names: readonly Name[], partitionBits: number): Topology {
   const planned = topologyOf({
     members: names.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
     partitionBits,
-    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+    classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: BUCKETS,
   });
   if (partitionBits > 0) return planned;

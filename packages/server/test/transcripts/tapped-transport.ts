@@ -1,7 +1,7 @@
 /** A transport that reports each message which is sent on one of its open connections. */
 import type { Connection, Transport } from '@torc/base/ports/transport';
 
-export function tapped(transport: Transport, onSend: (to: string, bytes: Uint8Array) => void): Transport {
+export function tapTransport(transport: Transport, onSend: (to: string, bytes: Uint8Array) => void): Transport {
   const tap = (connection: Connection): Connection => {
     const send = connection.send.bind(connection);
     connection.send = (bytes, start, end, isHeld) => {

@@ -6,15 +6,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
-import { noise } from '@torc/testkit/conformance/suite';
+import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
 import { BYE, MESSAGE, PROBE, type FrameKind } from '@torc/wire/frame/frame';
 import { until } from '@torc/testkit/until';
-import { identityOf } from './bench.ts';
+import { identityOf } from './conformance-fixtures.ts';
 import { openPort } from './peer-port.ts';
 import { frameOf, helloFrame, RawPeer } from './raw-peer.ts';
 
-const STRANGERS = 4000;
+const MALFORMED_CONNECTIONS = 4000;
 const AT_ONCE = 25;
 const LIMIT_MS = 60_000;
 const SEED = process.env['TORC_SEED'] ?? 'strangers';
@@ -23,10 +23,10 @@ const SEED = process.env['TORC_SEED'] ?? 'strangers';
 function said(random: SimRandom): Uint8Array {
   const frames = [
     helloFrame(identityOf('stranger', 1 + random.below(9))),
-    frameOf(MESSAGE, 1, noise(random.below(3000), 1 + random.below(1000))),
+    frameOf(MESSAGE, 1, pseudoRandomBytes(random.below(3000), 1 + random.below(1000))),
     frameOf(PROBE, 2, new Uint8Array(0)),
-    frameOf(MESSAGE, 3, noise(random.below(60), 1 + random.below(1000))),
-    frameOf(random.below(6) as FrameKind, 4, noise(random.below(100))),
+    frameOf(MESSAGE, 3, pseudoRandomBytes(random.below(60), 1 + random.below(1000))),
+    frameOf(random.below(6) as FrameKind, 4, pseudoRandomBytes(random.below(100))),
     frameOf(BYE, 5, Uint8Array.of(1 + random.below(8))),
   ];
   const bytes = Buffer.concat(frames.slice(0, 1 + random.below(frames.length)));
@@ -57,7 +57,7 @@ function talk(connect: (received: (bytes: Uint8Array) => void, closed: () => voi
 } {
   let count = 0;
   const faults: string[] = [];
-  const message = (at: number): Uint8Array => noise(1 + ((at * 37) % 900), at + 1);
+  const message = (at: number): Uint8Array => pseudoRandomBytes(1 + ((at * 37) % 900), at + 1);
   const say = (): void => void connection.send(message(count), 0, message(count).length);
   const connection: Connection = connect(
     (bytes) => {
@@ -70,7 +70,7 @@ function talk(connect: (received: (bytes: Uint8Array) => void, closed: () => voi
   return { answers: () => count, faults, begin: say };
 }
 
-test(`${STRANGERS} malformed connections do not affect a peer connection (TORC_SEED=${SEED})`, async () => {
+test(`${MALFORMED_CONNECTIONS} malformed connections do not affect a peer connection (TORC_SEED=${SEED})`, async () => {
   await using port = await openPort(identityOf('a'));
   await using other = await openPort(identityOf('b'), () => ({ host: '127.0.0.1', port: port.port, node: 'a' }));
   const talking = talk((received, closed) =>
@@ -85,14 +85,14 @@ test(`${STRANGERS} malformed connections do not affect a peer connection (TORC_S
   await until('the two talk', LIMIT_MS, () => (talking.answers() > 0 ? true : undefined));
   const random = new SimRandom(SEED);
   let heardSomething = 0;
-  for (let done = 0; done < STRANGERS; done += AT_ONCE) {
+  for (let done = 0; done < MALFORMED_CONNECTIONS; done += AT_ONCE) {
     const before = talking.answers();
     const visits = await Promise.all(Array.from({ length: AT_ONCE }, () => visit(port.port, random)));
     heardSomething += visits.filter((bytes) => bytes > 0).length;
     await until('the two go on', LIMIT_MS, () => (talking.answers() > before ? true : undefined));
     assert.deepEqual(talking.faults, [], `after ${done} strangers`);
   }
-  assert.ok(heardSomething > STRANGERS / 20, `only ${heardSomething} got as far as an answer`);
+  assert.ok(heardSomething > MALFORMED_CONNECTIONS / 20, `only ${heardSomething} got as far as an answer`);
   await until('all strangers are gone', LIMIT_MS, () => (port.taken.length === 1 ? true : undefined));
   assert.deepEqual(talking.faults, []);
 });

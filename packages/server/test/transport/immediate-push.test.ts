@@ -9,12 +9,12 @@ import { Worker } from 'node:worker_threads';
 import type { Connection } from '@torc/base/ports/transport';
 import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { until } from '@torc/testkit/until';
-import { peerCredentials, type PeerCredentials } from '../../src/peer-auth/peer-credentials.ts';
+import { loadPeerCredentials, type PeerCredentials } from '../../src/peer-auth/peer-credentials.ts';
 import { PeerDialer } from '../../src/peer-auth/peer-dialer.ts';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import { PeerPort, tcpTransport } from '../../src/ports/transport-tcp.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
-import { identityOf } from './bench.ts';
+import { identityOf } from './conformance-fixtures.ts';
 
 const LIMIT_MS = 30_000;
 
@@ -37,9 +37,9 @@ const authority = await TestAuthority.make();
 after(() => authority[Symbol.dispose]());
 
 async function credentialsOf(node: string, isTls: boolean): Promise<PeerCredentials> {
-  if (!isTls) return peerCredentials({}, undefined);
+  if (!isTls) return loadPeerCredentials({}, undefined);
   const certificates = loadCertificates({ ...(await authority.node(node)), peerCaFile: authority.caFile });
-  return peerCredentials({ tlsCluster: true }, certificates);
+  return loadPeerCredentials({ tlsCluster: true }, certificates);
 }
 
 /** Connects two nodes through the relay. Returns the dialing end, once it is open and idle. */

@@ -4,7 +4,7 @@ import { it } from 'node:test';
 import type { Connection, ConnectionHandler } from '@torc/base/ports/transport';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
-import { identityOf, SMALL, until } from './bench.ts';
+import { identityOf, SMALL_LIMITS, until } from './conformance-fixtures.ts';
 
 interface Ends {
   readonly log: string[];
@@ -44,7 +44,7 @@ async function three(
   const accepted = new Map<string, Ends[]>();
   const transports = new Map(
     [...clocks].map(([name, clock]) => {
-      const transport = network.open({ clock, address: name, identity: identityOf(name), limits: SMALL });
+      const transport = network.open({ clock, address: name, identity: identityOf(name), limits: SMALL_LIMITS });
       const taken: Ends[] = [];
       accepted.set(name, taken);
       transport.listen(() => {
@@ -74,19 +74,19 @@ it('messages on a cut link arrive once it is restored, and other links are unaff
   three(async ({ network, dial }) => {
     const cut = await dial('a', 'b');
     const other = await dial('a', 'c');
-    network.cut('b', 'a');
+    network.partition('b', 'a');
     send(cut.connection, 'held');
     send(other.connection, 'through');
     await comes(() => other.far.log.includes('through'));
     assert.deepEqual(cut.far.log, ['opened']);
-    network.mend('a', 'b');
+    network.heal('a', 'b');
     await comes(() => cut.far.log.includes('held'));
   }));
 
 it('a lasting link failure times out on both sides', () =>
   three(async ({ network, dial }) => {
     const { near, far } = await dial('a', 'b');
-    network.cut('a', 'b');
+    network.partition('a', 'b');
     await comes(() => near.log.includes('closed timed-out') && far.log.includes('closed timed-out'));
   }));
 
@@ -94,7 +94,7 @@ it('when a node vanishes, its peers see inbound and outbound connections reset, 
   three(async ({ network, dial, clocks }) => {
     const opened = await dial('a', 'b');
     const taken = await dial('c', 'a');
-    network.vanish('a');
+    network.killNode('a');
     clocks.get('a')?.close();
     await comes(() => opened.far.log.includes('closed reset') && taken.near.log.includes('closed reset'));
     assert.deepEqual(opened.near.log, ['opened']);

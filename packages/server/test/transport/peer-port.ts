@@ -3,7 +3,7 @@ import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/por
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import type { FrameTransport } from '../../src/transport/frame-transport.ts';
 import { PeerPort, tcpTransport, type AddressBook } from '../../src/ports/transport-tcp.ts';
-import { SMALL } from './bench.ts';
+import { SMALL_LIMITS } from './conformance-fixtures.ts';
 
 export interface TestPort extends AsyncDisposable {
   readonly port: number;
@@ -16,7 +16,14 @@ export async function openPort(identity: PeerIdentity, book: AddressBook = () =>
   const clock = new SystemClock();
   const peerPort = new PeerPort({ host: '127.0.0.1', port: 0 });
   const port = await peerPort.bound;
-  const transport = tcpTransport({ clock, identity, address: identity.node, port: peerPort, book, limits: SMALL });
+  const transport = tcpTransport({
+    clock,
+    identity,
+    address: identity.node,
+    port: peerPort,
+    book,
+    limits: SMALL_LIMITS,
+  });
   const taken: Connection[] = [];
   transport.listen((connection): ConnectionHandler => {
     taken.push(connection);

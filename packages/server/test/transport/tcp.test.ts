@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeBye } from '@torc/wire/frame/bye';
 import { BYE, HEADER_BYTES, HELLO, MESSAGE } from '@torc/wire/frame/frame';
-import { FRAME, FrameReader } from '@torc/wire/frame/frame-reader';
+import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
 import { PeerPort } from '../../src/ports/transport-tcp.ts';
 import { until } from '@torc/testkit/until';
-import { identityOf, SMALL } from './bench.ts';
+import { identityOf, SMALL_LIMITS } from './conformance-fixtures.ts';
 import { openPort } from './peer-port.ts';
 import { frameOf, helloFrame, RawPeer } from './raw-peer.ts';
 
@@ -20,7 +20,7 @@ const LIMIT_MS = 60_000;
 function firstFrame(heard: Uint8Array): readonly [number, string | undefined] {
   const reader = new FrameReader();
   reader.feed(heard);
-  assert.equal(reader.next(), FRAME, reader.problem);
+  assert.equal(reader.next(), FRAME_READY, reader.problem);
   const { kind, bytes, start, end } = reader;
   return [kind, kind === BYE ? decodeBye(bytes, start, end) : undefined];
 }
@@ -52,7 +52,7 @@ test('a peer that sends no handshake, or an incomplete one, is disconnected afte
     }),
   );
   await Promise.all(peers.map((raw) => raw.ended));
-  assert.ok(performance.now() - begunMs >= SMALL.connectMs);
+  assert.ok(performance.now() - begunMs >= SMALL_LIMITS.connectMs);
   assert.equal(
     peers.reduce((sum, raw) => sum + raw.heard.length, 0),
     0,
@@ -65,13 +65,13 @@ test('pending handshakes are limited to a few dozen, and established peers stay 
   const friend = await RawPeer.connect(port.port);
   friend.socket.write(helloFrame(identityOf('b')));
   await until('the friend is taken', LIMIT_MS, () => (port.taken.length === 1 ? true : undefined));
-  const strangers = await Promise.all(Array.from({ length: 200 }, () => RawPeer.connect(port.port)));
+  const unknownPeers = await Promise.all(Array.from({ length: 200 }, () => RawPeer.connect(port.port)));
   await until('most are turned away', LIMIT_MS, () =>
-    strangers.filter(({ socket }) => socket.destroyed).length >= 136 ? true : undefined,
+    unknownPeers.filter(({ socket }) => socket.destroyed).length >= 136 ? true : undefined,
   );
   friend.socket.write(frameOf(MESSAGE, 1, Uint8Array.of(1, 2, 3)));
   await until('the friend is answered', LIMIT_MS, () => (friend.heard.length > 60 ? true : undefined));
-  for (const raw of [friend, ...strangers]) raw.socket.destroy();
+  for (const raw of [friend, ...unknownPeers]) raw.socket.destroy();
 });
 
 test('the handshake reply repeats the connection kind, and a message may follow the hello at once', async () => {
@@ -81,7 +81,7 @@ test('the handshake reply repeats the connection kind, and a message may follow 
   await until('it is answered', LIMIT_MS, () => (raw.heard.length > 60 ? true : undefined));
   const reader = new FrameReader();
   reader.feed(raw.heard);
-  assert.equal(reader.next(), FRAME);
+  assert.equal(reader.next(), FRAME_READY);
   assert.equal(reader.kind, HELLO);
   assert.deepEqual(decodeHello(reader.bytes, reader.start, reader.end), { kind: 'urgent', identity: identityOf('a') });
   raw.socket.destroy();

@@ -13,10 +13,10 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeReply, decodeRequest, encodeReply, encodeRequest } from '@torc/cluster/agreement/codec';
 import type { AgreementReply, AgreementRequest } from '@torc/cluster/agreement/messages';
-import { LEAP } from '@torc/cluster/agreement/proposer';
-import { edited, setVoters } from '@torc/cluster/topology/edits';
+import { RECOVERY_EPOCH_SKIP } from '@torc/cluster/agreement/proposer';
+import { withNextEpoch, setVoters } from '@torc/cluster/topology/edits';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { EpochLedger } from '../checkers/epoch-ledger.ts';
+import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
 import { topologyOf } from '../cluster/cluster-world.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -33,13 +33,13 @@ export class AgreementRun {
   readonly #random: SimRandom;
   readonly #nodes: readonly VoterNode[];
   /** The simulation may wipe the disk of any node except this one. */
-  readonly #keeper: VoterNode;
+  readonly #protectedNode: VoterNode;
   /** Whether the simulation may wipe a node's disk while another node is still recovering from the loss of its disk. */
-  readonly #losesMany: boolean;
+  readonly #allowsConcurrentLosses: boolean;
   readonly #violations: string[] = [];
-  readonly #epochs = new EpochLedger((what) => this.#violations.push(what));
+  readonly #epochs = new TopologyEpochChecker((what) => this.#violations.push(what));
   readonly #proposals = new Map<string, string>();
-  readonly #copies = new Map<VoterNode, VoterDisk>();
+  readonly #diskSnapshots = new Map<VoterNode, VoterDisk>();
   /**
    * The sequence numbers of the topology changes that the protocol has reported as agreed. Each simulated change adds a
    * database that is identified by the change's number. If that database is later missing from the topology, the change
@@ -67,8 +67,8 @@ export class AgreementRun {
       used: (actor: number, topology: Topology) => this.#epochs.used(`n${actor}`, topology),
     };
     this.#nodes = first.members.map(({ actor }) => new VoterNode(actor, world));
-    this.#keeper = random.pick(this.#nodes);
-    this.#losesMany = random.chance(0.4);
+    this.#protectedNode = random.pick(this.#nodes);
+    this.#allowsConcurrentLosses = random.chance(0.4);
   }
 
   /** Returns the violations found. */
@@ -79,7 +79,7 @@ export class AgreementRun {
       await this.#scheduler.runFor(this.#random.below(this.#random.pick([5, 30, 30, 400])));
     }
     if (this.#violations.length === 0) await this.#heal();
-    this.#judgeChanges();
+    this.#checkChanges();
     return this.#violations;
   }
 
@@ -99,11 +99,14 @@ export class AgreementRun {
     } else if (draw < 90) {
       // Simulate gossip: unless `node` is partitioned from the others, it receives the topology of a randomly chosen
       // node.
-      if (!this.#cutOff.has(node.actor)) void node.life?.host.adopt(random.pick(this.#nodes).disk.topology);
+      if (!this.#cutOff.has(node.actor)) void node.incarnation?.host.adopt(random.pick(this.#nodes).disk.topology);
     } else if (draw < 93) {
-      this.#copies.set(node, node.disk);
-    } else if (node !== this.#keeper && (this.#losesMany || this.#nodes.every(({ isDoubtful }) => !isDoubtful))) {
-      node.replaceDisk(random.chance(0.5) ? this.#copies.get(node) : undefined);
+      this.#diskSnapshots.set(node, node.disk);
+    } else if (
+      node !== this.#protectedNode &&
+      (this.#allowsConcurrentLosses || this.#nodes.every(({ mayHaveLostVotes }) => !mayHaveLostVotes))
+    ) {
+      node.replaceDisk(random.chance(0.5) ? this.#diskSnapshots.get(node) : undefined);
       node.start();
     }
   }
@@ -113,26 +116,26 @@ export class AgreementRun {
   }
 
   async #change(node: VoterNode): Promise<boolean> {
-    const { life } = node;
-    if (life === undefined || this.#busy.has(life)) return false;
-    this.#busy.add(life);
+    const { incarnation } = node;
+    if (incarnation === undefined || this.#busy.has(incarnation)) return false;
+    this.#busy.add(incarnation);
     this.#lastChange += 1;
     const db = this.#lastChange;
     const voters = !this.#isHealed && this.#random.chance(0.1) ? this.#someActors().slice(0, 5) : [];
-    const isAgreed = await life.proposer.propose((now) => {
+    const isAgreed = await incarnation.proposer.propose((now) => {
       if (now.buckets.some((bucket) => bucket.db === db)) {
         this.#violations.push(`change ${db} was applied twice`);
         return undefined;
       }
       const buckets = [...now.buckets, { name: `b${db}`, db, conflict: 'latest', placementClass: 'main' } as const];
-      const next = edited(now, { buckets: buckets.sort((a, b) => a.db - b.db) });
+      const next = withNextEpoch(now, { buckets: buckets.sort((a, b) => a.db - b.db) });
       return voters.length === 0 ? next : setVoters(next, voters);
-    }, life.clock.monotonicMs() + WITHIN_MS);
-    this.#busy.delete(life);
+    }, incarnation.clock.monotonicMs() + WITHIN_MS);
+    this.#busy.delete(incarnation);
     if (!isAgreed) return false;
     this.probe.reached('agreed');
     this.#agreed.push(db);
-    node.isDoubtful = false;
+    node.mayHaveLostVotes = false;
     return true;
   }
 
@@ -144,14 +147,14 @@ export class AgreementRun {
       this.#proposals.set(term, proposal);
     }
     const arrive = async (): Promise<void> => {
-      const reply = await this.#nodes[to - 1]?.life?.voter.serve(from, decodeRequest(bytes));
-      if (reply !== undefined) this.#carry(to, from, () => onReply(decodeReply(encodeReply(reply))));
+      const reply = await this.#nodes[to - 1]?.incarnation?.voter.serve(from, decodeRequest(bytes));
+      if (reply !== undefined) this.#transmit(to, from, () => onReply(decodeReply(encodeReply(reply))));
     };
-    this.#carry(from, to, () => void arrive());
-    if (!this.#isHealed && this.#random.chance(0.03)) this.#carry(from, to, () => void arrive());
+    this.#transmit(from, to, () => void arrive());
+    if (!this.#isHealed && this.#random.chance(0.03)) this.#transmit(from, to, () => void arrive());
   }
 
-  #carry(from: number, to: number, arrive: () => void): void {
+  #transmit(from: number, to: number, arrive: () => void): void {
     const random = this.#random;
     const isCruel = !this.#isHealed;
     if (this.#cutOff.has(from) !== this.#cutOff.has(to) || (isCruel && random.chance(0.03))) return;
@@ -164,12 +167,12 @@ export class AgreementRun {
     this.#cutOff.clear();
     for (const node of this.#nodes) node.start();
     await scheduler.runUntilIdle();
-    for (const node of [...this.#nodes.filter(({ isDoubtful }) => isDoubtful), ...this.#nodes]) {
+    for (const node of [...this.#nodes.filter(({ mayHaveLostVotes }) => mayHaveLostVotes), ...this.#nodes]) {
       if (await scheduler.settle(this.#change(node))) continue;
       this.#violations.push(`after healing: a change proposed by n${node.actor} was not agreed`);
       return;
     }
-    const { voters } = this.#epochs.documents.at(-1) as Topology;
+    const { voters } = this.#epochs.topologies.at(-1) as Topology;
     await scheduler.runUntilIdle();
     const left = this.#nodes.filter(({ actor }) => voters.slice(-1 - (voters.length >> 1)).includes(actor));
     for (const node of this.#nodes) if (!left.includes(node)) node.crash();
@@ -178,12 +181,12 @@ export class AgreementRun {
     }
   }
 
-  #judgeChanges(): void {
-    const { documents } = this.#epochs;
+  #checkChanges(): void {
+    const { topologies: documents } = this.#epochs;
     const has = ({ buckets }: Topology, db: number): boolean => buckets.some((bucket) => bucket.db === db);
     for (const [at, later] of documents.entries()) {
       const earlier = documents[at - 1];
-      if (earlier === undefined || later.epoch - earlier.epoch > LEAP / 2) continue;
+      if (earlier === undefined || later.epoch - earlier.epoch > RECOVERY_EPOCH_SKIP / 2) continue;
       const lost = earlier.buckets.find(({ db }) => !has(later, db));
       if (lost !== undefined) this.#violations.push(`epoch ${later.epoch} lacks change ${lost.db} of ${earlier.epoch}`);
     }
@@ -202,7 +205,7 @@ function firstOf(size: number): Topology {
       weight: 1,
     })),
     partitionBits: 0,
-    classes: [{ name: 'main', copies: 1, copiesByDc: [] }],
+    classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
     buckets: [],
   });
 }

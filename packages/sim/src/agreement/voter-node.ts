@@ -16,7 +16,7 @@ export interface VoterDisk {
   readonly vote: Vote;
 }
 
-export interface VoterWorld {
+export interface VoterEnvironment {
   readonly scheduler: Scheduler;
   readonly random: SimRandom;
   readonly probe: Probe;
@@ -28,7 +28,7 @@ export interface VoterWorld {
   used(actor: number, topology: Topology): void;
 }
 
-export interface Life {
+export interface Incarnation {
   readonly host: AgreementHost;
   readonly clock: SimClock;
   readonly voter: Voter;
@@ -42,18 +42,18 @@ export class VoterNode {
    * Whether the node may have forgotten its votes. True from the loss of its disk until it adopts a topology that was
    * proposed after the loss.
    */
-  isDoubtful = false;
-  life: Life | undefined;
-  readonly #world: VoterWorld;
+  mayHaveLostVotes = false;
+  incarnation: Incarnation | undefined;
+  readonly #world: VoterEnvironment;
 
-  constructor(actor: number, world: VoterWorld) {
+  constructor(actor: number, world: VoterEnvironment) {
     this.actor = actor;
     this.#world = world;
     this.disk = { topology: world.first, vote: NO_VOTE };
   }
 
   start(): void {
-    if (this.life !== undefined) return;
+    if (this.incarnation !== undefined) return;
     const { actor } = this;
     const world = this.#world;
     const clock = new SimClock(world.scheduler);
@@ -66,29 +66,29 @@ export class VoterNode {
       adopt: async (topology) =>
         topology.epoch <= this.disk.topology.epoch || this.#write(clock, () => this.#use(topology)),
       saveVote: (vote) => this.#write(clock, () => void (this.disk = { ...this.disk, vote })),
-      trustWith: () => (this.isDoubtful ? 'doubtful' : 'trusted'),
+      trustWith: () => (this.mayHaveLostVotes ? 'doubtful' : 'trusted'),
       ask: (to, request, deadlineMs) =>
         new Promise((resolve) => {
           clock.setTimer(Math.max(deadlineMs - clock.monotonicMs(), 0), () => resolve(undefined));
           world.send(actor, to, request, (reply) => {
-            if (this.life?.clock === clock) resolve(reply);
+            if (this.incarnation?.clock === clock) resolve(reply);
           });
         }),
     };
     const voter = new Voter(host, this.disk.vote);
-    this.life = { host, clock, voter, proposer: new Proposer(host, voter) };
+    this.incarnation = { host, clock, voter, proposer: new Proposer(host, voter) };
   }
 
   crash(): void {
-    this.life?.clock.kill();
-    this.life = undefined;
+    this.incarnation?.clock.kill();
+    this.incarnation = undefined;
   }
 
   /** Crashes the node. It next starts with an old copy of its disk, or with an empty disk. */
   replaceDisk(copy: VoterDisk = { topology: this.#world.first, vote: NO_VOTE }): void {
     this.crash();
     this.disk = copy;
-    this.isDoubtful = true;
+    this.mayHaveLostVotes = true;
   }
 
   #use(topology: Topology): void {

@@ -8,23 +8,23 @@
 import type { Dot } from '@torc/base/record/dot';
 
 /** The ids (dots) of the writes that a client or replica has seen, including their whole causal past. */
-export type Seen = ReadonlySet<string>;
+export type SeenWriteIds = ReadonlySet<string>;
 
-export function dotName(dot: Dot): string {
+export function formatDot(dot: Dot): string {
   return `${dot.actor}@${dot.stamp}`;
 }
 
 export class CausalHistory {
   /** Maps each write's id to the ids of the writes that its writer had seen. */
-  readonly #contexts = new Map<string, Seen>();
+  readonly #contexts = new Map<string, SeenWriteIds>();
   readonly violations: string[] = [];
 
   /**
    * Records a write. `dot` is its unique id (node and timestamp), and `context` holds the writes that its writer had
    * seen.
    */
-  wrote(dot: Dot, context: Seen): void {
-    const name = dotName(dot);
+  wrote(dot: Dot, context: SeenWriteIds): void {
+    const name = formatDot(dot);
     if (this.#contexts.has(name)) this.violations.push(`the dot ${name} was assigned twice`);
     this.#contexts.set(name, context);
   }
@@ -40,7 +40,7 @@ export class CausalHistory {
   }
 
   /** Returns the versions in `seen` that no other write in `seen` supersedes. */
-  current(seen: Seen): Set<string> {
+  current(seen: SeenWriteIds): Set<string> {
     const current = new Set(seen);
     for (const name of seen) for (const earlier of this.#contexts.get(name) ?? []) current.delete(earlier);
     return current;
@@ -50,8 +50,8 @@ export class CausalHistory {
    * Checks the concurrent versions (siblings) stored by a replica that has received the writes in `seen`. They must
    * include every one of those writes that no other supersedes.
    */
-  judge(where: string, seen: Seen, siblings: readonly { readonly dot: Dot }[]): void {
-    const shown = new Set(siblings.map((sibling) => dotName(sibling.dot)));
+  check(where: string, seen: SeenWriteIds, siblings: readonly { readonly dot: Dot }[]): void {
+    const shown = new Set(siblings.map((sibling) => formatDot(sibling.dot)));
     for (const name of this.current(seen)) {
       if (!shown.has(name)) this.violations.push(`${where} lost ${name}, although no later writer had seen it`);
     }

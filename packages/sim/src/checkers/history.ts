@@ -11,7 +11,7 @@ import { assert } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
 
 /** The value of a register, or `undefined` if it is absent. */
-export type Value = string | undefined;
+export type RegisterValue = string | undefined;
 
 /** A point in the history. `atMs` is simulated time, and `sequence` orders the events within one millisecond. */
 export interface Moment {
@@ -28,8 +28,8 @@ export type Request =
   | { readonly kind: 'read' }
   | { readonly kind: 'write'; readonly value: string }
   | { readonly kind: 'delete' }
-  | { readonly kind: 'compare-and-set'; readonly expected: Value; readonly value: string }
-  | { readonly kind: 'read-modify-write'; readonly value: Value };
+  | { readonly kind: 'compare-and-set'; readonly expected: RegisterValue; readonly value: string }
+  | { readonly kind: 'read-modify-write'; readonly value: RegisterValue };
 
 /**
  * The outcome of a request.
@@ -41,7 +41,7 @@ export type Request =
  * - `unknown`: it may take effect at any time after its invocation, even after the reply, or never.
  */
 export type Reply =
-  | { readonly outcome: 'applied'; readonly returned?: Value }
+  | { readonly outcome: 'applied'; readonly returned?: RegisterValue }
   | { readonly outcome: 'rejected'; readonly conditionFailed?: boolean }
   | { readonly outcome: 'unknown' };
 
@@ -102,7 +102,7 @@ export function compareMoments(a: Moment, b: Moment): number {
 }
 
 /** Returns the value that a request writes if it takes effect, or `undefined` for a delete or a read. */
-export function writtenValue(request: Request): Value {
+export function writtenValue(request: Request): RegisterValue {
   return request.kind === 'read' || request.kind === 'delete' ? undefined : request.value;
 }
 
@@ -112,7 +112,7 @@ export function describeOperation({ id, client, request, invoked, replied, reply
   return `#${id} ${client} ${describeRequest(request)} -> ${describeReply(request, reply)} [${invoked.atMs} ms, ${until}]`;
 }
 
-export function describeValue(value: Value): string {
+export function describeValue(value: RegisterValue): string {
   return value ?? '(absent)';
 }
 

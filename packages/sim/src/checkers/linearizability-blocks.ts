@@ -18,15 +18,20 @@
  *    `B.firstEnd > A.lastStart`. The order within a block is fixed, and this file checks that it agrees with real time.
  */
 import { describeValue } from './history.ts';
-import { BEFORE, type RegisterFacts, type Span, type ValueFacts } from './linearizability-facts.ts';
+import {
+  INITIAL_TIME,
+  type RegisterAccesses,
+  type OperationInterval,
+  type ValueAccesses,
+} from './linearizability-facts.ts';
 
-export interface Block {
+export interface OperationBlock {
   readonly entry: 'anything' | 'absence';
   readonly exit: 'free' | 'absence';
   /**
    * The values that this group of operations writes, in order, each with the period during which the register holds it.
    */
-  readonly tenures: readonly Tenure[];
+  readonly periods: readonly ValuePeriod[];
   readonly firstEnd: number;
   readonly lastStart: number;
   /** The start time of the first operation in this block. */
@@ -40,7 +45,7 @@ export interface Block {
 }
 
 /** The period during which the register holds one value. */
-export interface Tenure {
+export interface ValuePeriod {
   readonly value: string;
   readonly entryStart: number;
   /** The earliest end time among the operations that write or read the value. */
@@ -58,13 +63,13 @@ export interface Tenure {
   readonly nextFirstEnd: number;
 }
 
-export interface Blocks {
-  readonly blocks: readonly Block[];
-  readonly optionalDeletes: readonly Block[];
+export interface HistoryBlocks {
+  readonly blocks: readonly OperationBlock[];
+  readonly optionalDeletes: readonly OperationBlock[];
   readonly contradiction: string | undefined;
 }
 
-export function buildBlocks(facts: RegisterFacts): Blocks {
+export function buildBlocks(facts: RegisterAccesses): HistoryBlocks {
   const builder = new ChainBuilder(facts);
   const chains = builder.build();
   const blocks = [...chains, ...facts.deletes.map(deleteBlock), ...facts.absenceSeen.map(absenceBlock)];
@@ -81,18 +86,18 @@ export function buildBlocks(facts: RegisterFacts): Blocks {
  * register is never absent and no compare-and-set failed (Gibbons and Korach). Otherwise it still finds most
  * violations.
  */
-function describeClash(blocks: readonly Block[]): string | undefined {
+function describeClash(blocks: readonly OperationBlock[]): string | undefined {
   const byEnd = blocks.toSorted((a, b) => a.firstEnd - b.firstEnd);
   const ends = byEnd.map(({ firstEnd }) => firstEnd);
   // The blocks (groups of operations) in `byEnd` are sorted by end time. For each position in that list, find the two
   // blocks with the latest start times among the blocks up to that position.
-  let latest: readonly Block[] = [];
+  let latest: readonly OperationBlock[] = [];
   const latestUpTo = byEnd.map((block) => {
     latest = [...latest, block].sort((a, b) => b.lastStart - a.lastStart).slice(0, 2);
     return latest;
   });
   for (const block of byEnd) {
-    const earlier = latestUpTo[firstAbove(ends, block.lastStart) - 1] ?? [];
+    const earlier = latestUpTo[upperBound(ends, block.lastStart) - 1] ?? [];
     const other = earlier.find((each) => each !== block);
     if (other !== undefined && other.lastStart > block.firstEnd) {
       return `${describeBlock(block)} and ${describeBlock(other)} each must come before the other`;
@@ -101,15 +106,15 @@ function describeClash(blocks: readonly Block[]): string | undefined {
   return undefined;
 }
 
-function describeBlock({ tenures, entry }: Block): string {
-  const [first] = tenures;
-  const last = tenures.at(-1);
+function describeBlock({ periods, entry }: OperationBlock): string {
+  const [first] = periods;
+  const last = periods.at(-1);
   if (first === undefined || last === undefined) return entry === 'absence' ? 'a read of absence' : 'a delete';
   return first === last ? `the value ${first.value}` : `the values from ${first.value} to ${last.value}`;
 }
 
 /** The index of the first element above `limit` in an ascending list. */
-export function firstAbove(ascending: readonly number[], limit: number): number {
+export function upperBound(ascending: readonly number[], limit: number): number {
   let low = 0;
   let high = ascending.length;
   while (low < high) {
@@ -124,39 +129,39 @@ export function firstAbove(ascending: readonly number[], limit: number): number 
  * An index that answers one query: given a block, what is the earliest end time among the value-writing blocks that
  * must come after it? A block is a group of operations that must be adjacent in a linearization.
  */
-export class FirstEndsAfter {
+export class SuccessorEndTimeIndex {
   readonly #starts: readonly number[];
   /**
    * A precomputed table over the value-writing blocks (groups of operations), sorted by `lastStart`. Element `i` holds
    * the two blocks with the earliest `firstEnd` among the blocks from position `i` onwards.
    */
-  readonly #least: (readonly Block[])[] = [];
+  readonly #least: (readonly OperationBlock[])[] = [];
 
-  constructor(blocks: readonly Block[]) {
-    const sorted = blocks.filter(({ tenures }) => tenures.length > 0).sort((a, b) => a.lastStart - b.lastStart);
+  constructor(blocks: readonly OperationBlock[]) {
+    const sorted = blocks.filter(({ periods }) => periods.length > 0).sort((a, b) => a.lastStart - b.lastStart);
     this.#starts = sorted.map(({ lastStart }) => lastStart);
-    let least: readonly Block[] = [];
+    let least: readonly OperationBlock[] = [];
     for (let at = sorted.length - 1; at >= 0; at -= 1) {
-      least = [...least, sorted[at] as Block].sort((a, b) => a.firstEnd - b.firstEnd).slice(0, 2);
+      least = [...least, sorted[at] as OperationBlock].sort((a, b) => a.firstEnd - b.firstEnd).slice(0, 2);
       this.#least[at] = least;
     }
   }
 
-  leastAfter(block: Block): number {
-    const least = this.#least[firstAbove(this.#starts, block.firstEnd)] ?? [];
+  leastAfter(block: OperationBlock): number {
+    const least = this.#least[upperBound(this.#starts, block.firstEnd)] ?? [];
     return least.find((other) => other !== block)?.firstEnd ?? Number.POSITIVE_INFINITY;
   }
 }
 
-function deleteBlock(span: Span): Block {
+function deleteBlock(span: OperationInterval): OperationBlock {
   return { ...absenceBlock(span), entry: 'anything' };
 }
 
-function absenceBlock({ start, end }: Span): Block {
+function absenceBlock({ start, end }: OperationInterval): OperationBlock {
   return {
     entry: 'absence',
     exit: 'absence',
-    tenures: [],
+    periods: [],
     firstEnd: end,
     lastStart: start,
     entryStart: start,
@@ -167,14 +172,14 @@ function absenceBlock({ start, end }: Span): Block {
 
 class ChainBuilder {
   contradiction: string | undefined;
-  readonly #facts: RegisterFacts;
+  readonly #facts: RegisterAccesses;
 
-  constructor(facts: RegisterFacts) {
+  constructor(facts: RegisterAccesses) {
     this.#facts = facts;
   }
 
-  build(): Block[] {
-    const blocks: Block[] = [];
+  build(): OperationBlock[] {
+    const blocks: OperationBlock[] = [];
     let placed = 0;
     for (const root of this.#facts.values.values()) {
       if (root.from !== 'anything' && root.from.value !== undefined) continue;
@@ -188,9 +193,9 @@ class ChainBuilder {
     return blocks;
   }
 
-  #chainFrom(root: ValueFacts): ValueFacts[] {
-    const chain: ValueFacts[] = [];
-    for (let facts: ValueFacts | undefined = root; facts !== undefined; ) {
+  #chainFrom(root: ValueAccesses): ValueAccesses[] {
+    const chain: ValueAccesses[] = [];
+    for (let facts: ValueAccesses | undefined = root; facts !== undefined; ) {
       chain.push(facts);
       if (facts.replacers.length > 1) {
         const ids = facts.replacers.map(({ operation }) => `#${operation?.id}`).join(' and ');
@@ -202,47 +207,47 @@ class ChainBuilder {
     return chain;
   }
 
-  #blockOf(root: ValueFacts, chain: readonly ValueFacts[]): Block {
+  #blockOf(root: ValueAccesses, chain: readonly ValueAccesses[]): OperationBlock {
     const exit = chain.at(-1)?.replacers[0];
     const groups = [...chain.flatMap(({ writer, readers }) => [asList(writer), readers]), asList(exit)];
-    let lastStart = BEFORE;
+    let lastStart = INITIAL_TIME;
     for (const group of groups) {
       const late = group.find(({ end }) => end < lastStart);
       if (late !== undefined) {
         this.contradiction ??= `#${late.operation?.id} ended before the start of an operation that must precede it`;
       }
-      lastStart = group.reduce((most, { start }) => Math.max(most, start), lastStart);
+      lastStart = group.reduce((max, { start }) => Math.max(max, start), lastStart);
     }
-    const tenures = tenuresOf(chain, exit);
+    const periods = periodsOf(chain, exit);
     return {
       entry: root.from === 'anything' ? 'anything' : 'absence',
       exit: exit === undefined ? 'free' : 'absence',
-      tenures,
-      firstEnd: tenures.reduce(
+      periods,
+      firstEnd: periods.reduce(
         (least, { firstEnd, nextFirstEnd }) => Math.min(least, firstEnd, nextFirstEnd),
         Number.POSITIVE_INFINITY,
       ),
       lastStart,
-      entryStart: root.writer?.start ?? BEFORE,
-      exitStart: exit?.start ?? BEFORE,
+      entryStart: root.writer?.start ?? INITIAL_TIME,
+      exitStart: exit?.start ?? INITIAL_TIME,
       exitEnd: exit?.end ?? Number.POSITIVE_INFINITY,
     };
   }
 }
 
-function tenuresOf(chain: readonly ValueFacts[], exit: Span | undefined): Tenure[] {
+function periodsOf(chain: readonly ValueAccesses[], exit: OperationInterval | undefined): ValuePeriod[] {
   let nextFirstEnd = exit?.end ?? Number.POSITIVE_INFINITY;
-  const tenures = chain.toReversed().map(({ value, writer, readers, replacers }) => {
+  const periods = chain.toReversed().map(({ value, writer, readers, replacers }) => {
     const holders = [...asList(writer), ...readers];
     const firstEnd = holders.reduce((least, { end }) => Math.min(least, end), Number.POSITIVE_INFINITY);
-    const lastStart = [...holders, ...replacers].reduce((most, { start }) => Math.max(most, start), BEFORE);
-    const tenure: Tenure = { value, entryStart: writer?.start ?? BEFORE, firstEnd, lastStart, nextFirstEnd };
+    const lastStart = [...holders, ...replacers].reduce((max, { start }) => Math.max(max, start), INITIAL_TIME);
+    const period: ValuePeriod = { value, entryStart: writer?.start ?? INITIAL_TIME, firstEnd, lastStart, nextFirstEnd };
     nextFirstEnd = Math.min(nextFirstEnd, firstEnd);
-    return tenure;
+    return period;
   });
-  return tenures.reverse();
+  return periods.reverse();
 }
 
-function asList(span: Span | undefined): readonly Span[] {
+function asList(span: OperationInterval | undefined): readonly OperationInterval[] {
   return span === undefined ? [] : [span];
 }

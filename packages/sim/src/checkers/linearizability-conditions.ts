@@ -32,20 +32,26 @@
  * - No operation of the period can end before the CAS starts, and no end that early can be carried into the period.
  */
 import { groupBy } from '@torc/base/group-by';
-import { firstAbove, FirstEndsAfter, type Block, type Blocks, type Tenure } from './linearizability-blocks.ts';
-import { BEFORE, type FailedCondition, type RegisterFacts } from './linearizability-facts.ts';
-import type { Value } from './history.ts';
+import {
+  upperBound,
+  SuccessorEndTimeIndex,
+  type OperationBlock,
+  type HistoryBlocks,
+  type ValuePeriod,
+} from './linearizability-blocks.ts';
+import { INITIAL_TIME, type FailedCas, type RegisterAccesses } from './linearizability-facts.ts';
+import type { RegisterValue } from './history.ts';
 
 /**
  * Computes the time by which the register must stop holding a value, given the failed compare-and-sets that expected
  * that value.
  */
-export class TenureLimit {
+export class OverwriteDeadline {
   readonly #starts: readonly number[];
   /** Element `i` is the earliest end time among the failed compare-and-sets that start at `#starts[i]` or later. */
   readonly #leastEnds: number[] = [];
 
-  constructor(conditions: readonly FailedCondition[]) {
+  constructor(conditions: readonly FailedCas[]) {
     const spans = conditions.map(({ span }) => span).sort((a, b) => a.start - b.start);
     this.#starts = spans.map(({ start }) => start);
     let least = Number.POSITIVE_INFINITY;
@@ -61,29 +67,33 @@ export class TenureLimit {
    * value. The result is the earliest end time among such compare-and-sets.
    */
   leaveBy(firstEnd: number): number {
-    return this.#leastEnds[firstAbove(this.#starts, firstEnd)] ?? Number.POSITIVE_INFINITY;
+    return this.#leastEnds[upperBound(this.#starts, firstEnd)] ?? Number.POSITIVE_INFINITY;
   }
 }
 
-export interface Conditions {
-  readonly limits: ReadonlyMap<Value, TenureLimit>;
+export interface FailedCasConstraints {
+  readonly limits: ReadonlyMap<RegisterValue, OverwriteDeadline>;
   /** The end times, ascending, of the failed compare-and-sets that can constrain the order. */
   readonly ends: readonly number[];
 }
 
-export function keepConditions(facts: RegisterFacts, blocks: Blocks, after: FirstEndsAfter): Conditions {
-  const filter = new ConditionFilter(facts, blocks, after);
+export function buildFailedCasConstraints(
+  facts: RegisterAccesses,
+  blocks: HistoryBlocks,
+  after: SuccessorEndTimeIndex,
+): FailedCasConstraints {
+  const filter = new FailedCasFilter(facts, blocks, after);
   const kept = filter.kept();
   const byValue = groupBy(kept, ({ expected }) => expected);
   return {
-    limits: new Map([...byValue].map(([value, conditions]) => [value, new TenureLimit(conditions)])),
+    limits: new Map([...byValue].map(([value, conditions]) => [value, new OverwriteDeadline(conditions)])),
     ends: kept.map(({ span }) => span.end).sort((a, b) => a - b),
   };
 }
 
-class ConditionFilter {
-  readonly #facts: RegisterFacts;
-  readonly #chains: readonly Block[];
+class FailedCasFilter {
+  readonly #facts: RegisterAccesses;
+  readonly #chains: readonly OperationBlock[];
   /**
    * One entry for each operation that may delete the register's value. `start` is its start time. `leastAfter` is the
    * earliest end time among the operations that must be linearized after it.
@@ -93,24 +103,24 @@ class ConditionFilter {
    * Information about each written value. `period` is the time during which the register holds the value.
    * `leastAfter` is the earliest end time among the operations that must be linearized after that period.
    */
-  readonly #tenures = new Map<string, { readonly tenure: Tenure; readonly leastAfter: number }>();
+  readonly #periods = new Map<string, { readonly period: ValuePeriod; readonly leastAfter: number }>();
   readonly #spare: ReadonlySet<string>;
 
-  constructor(facts: RegisterFacts, { blocks, optionalDeletes }: Blocks, after: FirstEndsAfter) {
+  constructor(facts: RegisterAccesses, { blocks, optionalDeletes }: HistoryBlocks, after: SuccessorEndTimeIndex) {
     this.#facts = facts;
-    this.#chains = blocks.filter(({ tenures }) => tenures.length > 0);
+    this.#chains = blocks.filter(({ periods }) => periods.length > 0);
     const first = this.#chains.reduce((least, { firstEnd }) => Math.min(least, firstEnd), Number.POSITIVE_INFINITY);
-    const arriving = [...blocks, ...optionalDeletes].filter(({ exit, tenures, entry }) => {
-      return exit === 'absence' && (entry === 'anything' || tenures.length > 0);
+    const arriving = [...blocks, ...optionalDeletes].filter(({ exit, periods, entry }) => {
+      return exit === 'absence' && (entry === 'anything' || periods.length > 0);
     });
     this.#arrivals = [
-      { start: BEFORE, leastAfter: first },
+      { start: INITIAL_TIME, leastAfter: first },
       ...arriving.map((block) => ({ start: block.exitStart, leastAfter: after.leastAfter(block) })),
     ];
     for (const block of this.#chains) {
       const later = after.leastAfter(block);
-      for (const tenure of block.tenures) {
-        this.#tenures.set(tenure.value, { tenure, leastAfter: Math.min(later, tenure.nextFirstEnd) });
+      for (const period of block.periods) {
+        this.#periods.set(period.value, { period, leastAfter: Math.min(later, period.nextFirstEnd) });
       }
     }
     this.#spare = new Set(facts.spare.map(({ value }) => value));
@@ -120,28 +130,28 @@ class ConditionFilter {
    * Returns the failed compare-and-sets that can constrain the linearization order, omitting the redundant ones. They
    * are examined in order of start time, because whether one is redundant can depend on the earlier ones in the result.
    */
-  kept(): FailedCondition[] {
+  kept(): FailedCas[] {
     const ends: number[] = [];
     const sorted = this.#facts.failedConditions.toSorted((a, b) => a.span.start - b.span.start);
     return sorted.filter((condition) => {
       if (!this.#isKept(condition, ends)) return false;
-      ends.splice(firstAbove(ends, condition.span.end), 0, condition.span.end);
+      ends.splice(upperBound(ends, condition.span.end), 0, condition.span.end);
       return true;
     });
   }
 
-  #isKept({ expected, span }: FailedCondition, ends: readonly number[]): boolean {
+  #isKept({ expected, span }: FailedCas, ends: readonly number[]): boolean {
     if (expected === undefined) {
       if (this.#chains.some((b) => b.firstEnd < b.lastStart && b.firstEnd < span.end && b.lastStart > span.start)) {
         return false;
       }
       return this.#arrivals.some(({ start, leastAfter }) => start < span.start && leastAfter > span.end);
     }
-    const found = this.#tenures.get(expected);
+    const found = this.#periods.get(expected);
     if (found === undefined) return this.#spare.has(expected);
-    const { tenure, leastAfter } = found;
+    const { period, leastAfter } = found;
     if (leastAfter < span.end) return false;
-    const carried = ends[firstAbove(ends, tenure.entryStart)] ?? Number.POSITIVE_INFINITY;
-    return Math.min(tenure.firstEnd, carried) < span.start;
+    const carried = ends[upperBound(ends, period.entryStart)] ?? Number.POSITIVE_INFINITY;
+    return Math.min(period.firstEnd, carried) < span.start;
   }
 }

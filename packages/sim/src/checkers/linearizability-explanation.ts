@@ -6,9 +6,9 @@ import {
   describeValue,
   writtenValue,
   type Operation,
-  type Value,
+  type RegisterValue,
 } from './history.ts';
-import type { Explanation } from './linearizability.ts';
+import type { ViolationExplanation } from './linearizability.ts';
 
 /** Maximum number of alternative return values to try. Each costs one search. */
 const MAX_TRIED = 40;
@@ -17,12 +17,12 @@ const MAX_TRIED = 40;
  * Explains a linearizability violation. `prefix` must be a history that is not linearizable, but would be without its
  * last reply. `why` describes a direct contradiction in that history, if one was found.
  */
-export function explain(
+export function explainViolation(
   prefix: readonly Operation[],
   why: string | undefined,
   isLegal: (operations: readonly Operation[]) => boolean,
-  initial: Value,
-): Explanation {
+  initial: RegisterValue,
+): ViolationExplanation {
   const last = prefix.filter(hasReply).reduce((a, b) => (compareMoments(b.replied, a.replied) > 0 ? b : a));
   const overlapping = prefix.filter((operation) => operation !== last && overlaps(operation, last));
   const possible = possibleAnswers(prefix, last, isLegal, initial);
@@ -53,8 +53,8 @@ function possibleAnswers(
   prefix: readonly Operation[],
   last: Operation,
   isLegal: (operations: readonly Operation[]) => boolean,
-  initial: Value,
-): Value[] {
+  initial: RegisterValue,
+): RegisterValue[] {
   const { kind } = last.request;
   if (last.reply.outcome !== 'applied' || (kind !== 'read' && kind !== 'read-modify-write')) return [];
   const written = prefix.filter((operation) => operation !== last).map(({ request }) => writtenValue(request));

@@ -17,36 +17,43 @@
  * same state, so a read does not reveal which delete it observed.
  */
 import { assert } from '@torc/base/assert';
-import { compareMoments, describeValue, writtenValue, type Moment, type Operation, type Value } from './history.ts';
+import {
+  compareMoments,
+  describeValue,
+  writtenValue,
+  type Moment,
+  type Operation,
+  type RegisterValue,
+} from './history.ts';
 
 /**
  * An operation with its start and end as ranks in the order of all events. `end` is Infinity if it may take effect at
  * any later time.
  */
-export interface Span {
+export interface OperationInterval {
   readonly operation: Operation | undefined;
   readonly start: number;
   readonly end: number;
 }
 
 /** The operations that wrote, read and replaced one value of the register. */
-export interface ValueFacts {
+export interface ValueAccesses {
   readonly value: string;
-  writer: Span | undefined;
+  writer: OperationInterval | undefined;
   /**
    * The precondition of the write that produced this value. `{ value }` means that the register had to hold that value,
    * or had to be absent if it is `undefined`. `anything` means that the write was unconditional.
    */
-  from: { readonly value: Value } | 'anything';
+  from: { readonly value: RegisterValue } | 'anything';
   /**
    * Whether the outcome of the operation that wrote this value is unknown, so that the write may never have happened.
    */
   optional: boolean;
-  readonly readers: Span[];
+  readonly readers: OperationInterval[];
   /** Applied operations that found this value and replaced it. */
-  readonly replacers: Span[];
+  readonly replacers: OperationInterval[];
   /** The value that each operation in `replacers` wrote. */
-  readonly replacedBy: Value[];
+  readonly replacedBy: RegisterValue[];
   /**
    * Whether the register must have held this value at some time, because an operation saw it or its write is known to
    * have been applied.
@@ -54,28 +61,28 @@ export interface ValueFacts {
   needed: boolean;
 }
 
-export interface FailedCondition {
-  readonly span: Span;
-  readonly expected: Value;
+export interface FailedCas {
+  readonly span: OperationInterval;
+  readonly expected: RegisterValue;
 }
 
 /** A write whose outcome is unknown and whose value was never read. A linearization may include it or leave it out. */
-export interface SpareWrite {
+export interface UnobservedWrite {
   readonly value: string;
-  readonly from: ValueFacts['from'];
+  readonly from: ValueAccesses['from'];
   readonly start: number;
 }
 
-export interface RegisterFacts {
-  readonly values: ReadonlyMap<string, ValueFacts>;
+export interface RegisterAccesses {
+  readonly values: ReadonlyMap<string, ValueAccesses>;
   /** Reads and deletes that found the register absent. */
-  readonly absenceSeen: readonly Span[];
-  readonly deletes: readonly Span[];
+  readonly absenceSeen: readonly OperationInterval[];
+  readonly deletes: readonly OperationInterval[];
   /** Deletes with an unknown outcome, ordered by start. */
-  readonly optionalDeletes: readonly Span[];
-  readonly failedConditions: readonly FailedCondition[];
+  readonly optionalDeletes: readonly OperationInterval[];
+  readonly failedConditions: readonly FailedCas[];
   /** Writes whose outcome is unknown and whose value no operation returned, ordered by start time. */
-  readonly spare: readonly SpareWrite[];
+  readonly spare: readonly UnobservedWrite[];
   /**
    * A description of why the history is not linearizable, if that is evident without a search. Otherwise `undefined`.
    */
@@ -83,35 +90,35 @@ export interface RegisterFacts {
 }
 
 /** The logical time of the initial state, which precedes all operations. */
-export const BEFORE = -1;
+export const INITIAL_TIME = -1;
 
-export function gatherFacts(operations: readonly Operation[], initial: Value): RegisterFacts {
-  return new Gathering(operations, initial).facts();
+export function collectAccesses(operations: readonly Operation[], initial: RegisterValue): RegisterAccesses {
+  return new AccessCollector(operations, initial).facts();
 }
 
-class Gathering {
-  readonly #values = new Map<string, ValueFacts>();
-  readonly #absenceSeen: Span[] = [];
-  readonly #deletes: Span[] = [];
-  readonly #optionalDeletes: Span[] = [];
-  readonly #failedConditions: FailedCondition[] = [];
+class AccessCollector {
+  readonly #values = new Map<string, ValueAccesses>();
+  readonly #absenceSeen: OperationInterval[] = [];
+  readonly #deletes: OperationInterval[] = [];
+  readonly #optionalDeletes: OperationInterval[] = [];
+  readonly #failedConditions: FailedCas[] = [];
   /** The write operations that the store rejected, indexed by the value that each tried to write. */
   readonly #rejected = new Map<string, Operation>();
   #contradiction: string | undefined;
 
-  constructor(operations: readonly Operation[], initial: Value) {
+  constructor(operations: readonly Operation[], initial: RegisterValue) {
     if (initial !== undefined) {
-      this.#wrote(initial, { operation: undefined, start: BEFORE, end: BEFORE }, 'anything', false);
+      this.#wrote(initial, { operation: undefined, start: INITIAL_TIME, end: INITIAL_TIME }, 'anything', false);
     }
     for (const span of ranked(operations)) this.#take(span);
   }
 
-  facts(): RegisterFacts {
+  facts(): RegisterAccesses {
     for (const facts of this.#values.values()) {
       const seen = facts.readers.length > 0 || facts.replacers.length > 0;
       if (seen || (facts.writer !== undefined && !facts.optional)) this.#need(facts);
     }
-    const spare: SpareWrite[] = [];
+    const spare: UnobservedWrite[] = [];
     for (const [value, { needed, writer, from }] of this.#values) {
       if (needed) continue;
       this.#values.delete(value);
@@ -130,7 +137,7 @@ class Gathering {
     };
   }
 
-  #take(span: Span): void {
+  #take(span: OperationInterval): void {
     const { operation } = span;
     if (operation === undefined) return;
     const { request, reply } = operation;
@@ -161,7 +168,7 @@ class Gathering {
     }
   }
 
-  #takeRejected(span: Span, operation: Operation): void {
+  #takeRejected(span: OperationInterval, operation: Operation): void {
     const { request, reply } = operation;
     const value = writtenValue(request);
     if (value !== undefined) {
@@ -173,7 +180,7 @@ class Gathering {
     }
   }
 
-  #replaced(span: Span, found: Value, value: Value): void {
+  #replaced(span: OperationInterval, found: RegisterValue, value: RegisterValue): void {
     if (value !== undefined) {
       this.#wrote(value, span, { value: found }, false);
     } else if (found === undefined) {
@@ -185,12 +192,12 @@ class Gathering {
     }
   }
 
-  #saw(value: Value, span: Span): void {
+  #saw(value: RegisterValue, span: OperationInterval): void {
     if (value === undefined) this.#absenceSeen.push(span);
     else this.#factsOf(value).readers.push(span);
   }
 
-  #wrote(value: string, span: Span, from: ValueFacts['from'], optional: boolean): void {
+  #wrote(value: string, span: OperationInterval, from: ValueAccesses['from'], optional: boolean): void {
     this.#claim(value);
     const facts = this.#factsOf(value);
     facts.writer = span;
@@ -207,7 +214,7 @@ class Gathering {
    * Records that the register must have held this value at some time. If a conditional write produced the value, the
    * value that it replaced must have been held too, and so on backwards.
    */
-  #need(first: ValueFacts): void {
+  #need(first: ValueAccesses): void {
     let facts = first;
     while (!facts.needed) {
       facts.needed = true;
@@ -220,7 +227,7 @@ class Gathering {
     }
   }
 
-  #describeMissing({ value, readers, replacers }: ValueFacts): string {
+  #describeMissing({ value, readers, replacers }: ValueAccesses): string {
     const [seenBy] = [...readers, ...replacers];
     const by = seenBy?.operation === undefined ? '' : ` by #${seenBy.operation.id}`;
     const rejected = this.#rejected.get(value);
@@ -229,10 +236,10 @@ class Gathering {
     return `${describeValue(value)} was seen${by}, which ${why}`;
   }
 
-  #factsOf(value: string): ValueFacts {
+  #factsOf(value: string): ValueAccesses {
     const known = this.#values.get(value);
     if (known !== undefined) return known;
-    const facts: ValueFacts = {
+    const facts: ValueAccesses = {
       value,
       writer: undefined,
       from: 'anything',
@@ -248,7 +255,7 @@ class Gathering {
 }
 
 /** Replaces the operations' start and end times with their ranks in the order of all events. */
-function ranked(operations: readonly Operation[]): Span[] {
+function ranked(operations: readonly Operation[]): OperationInterval[] {
   const moments: Moment[] = [];
   for (const { invoked, replied } of operations) {
     moments.push(invoked);
@@ -260,7 +267,7 @@ function ranked(operations: readonly Operation[]): Span[] {
     assert(before === undefined || compareMoments(before, moment) < 0, 'linearizability: every moment is different');
   }
   const ranks = new Map(moments.map((moment, rank) => [moment, rank]));
-  const rankOf = (moment: Moment): number => ranks.get(moment) ?? BEFORE;
+  const rankOf = (moment: Moment): number => ranks.get(moment) ?? INITIAL_TIME;
   return operations.map((operation) => {
     const { invoked, replied, reply } = operation;
     const known = replied !== undefined && reply.outcome !== 'unknown';

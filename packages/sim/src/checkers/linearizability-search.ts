@@ -30,27 +30,32 @@
  *
  * A history without failed compare-and-sets therefore takes one step per block. Other histories branch only near them.
  */
-import { firstAbove, FirstEndsAfter, type Block, type Blocks } from './linearizability-blocks.ts';
-import { keepConditions, type Conditions } from './linearizability-conditions.ts';
-import { BEFORE, type RegisterFacts, type SpareWrite } from './linearizability-facts.ts';
-import type { Value } from './history.ts';
-import { BlockLists } from './linearizability-lists.ts';
+import {
+  upperBound,
+  SuccessorEndTimeIndex,
+  type OperationBlock,
+  type HistoryBlocks,
+} from './linearizability-blocks.ts';
+import { buildFailedCasConstraints, type FailedCasConstraints } from './linearizability-conditions.ts';
+import { INITIAL_TIME, type RegisterAccesses, type UnobservedWrite } from './linearizability-facts.ts';
+import type { RegisterValue } from './history.ts';
+import { UnplacedBlocks } from './linearizability-lists.ts';
 
 export type SearchVerdict = 'legal' | 'illegal' | 'undecided';
 
 export interface SearchLimits {
   /** Maximum number of search states to visit before giving up. */
-  readonly mostStates: number;
+  readonly maxStates: number;
   /** Maximum total length of the memoized search states, in characters, before giving up. */
-  readonly mostMemory: number;
+  readonly maxMemory: number;
 }
 
 /**
  * A state of the search: the register's value after the operations linearized so far, and the constraints that they put
  * on the next operation.
  */
-interface Place {
-  readonly value: Value;
+interface SearchState {
+  readonly value: RegisterValue;
   /**
    * The earliest end time among the operations linearized since the register last became absent. Meaningful only while
    * it is absent.
@@ -65,7 +70,7 @@ interface Place {
   readonly usedDeletes: number;
   /**
    * The optional writes that the search has added to the linearization so far. A write is optional if its outcome is
-   * unknown and its value was never read. The elements are indexes into `RegisterFacts.spare`, in ascending order.
+   * unknown and its value was never read. The elements are indexes into `RegisterAccesses.spare`, in ascending order.
    */
   readonly usedSpare: readonly number[];
 }
@@ -89,7 +94,7 @@ interface Used {
 type Choice = { readonly kind: 'block' | 'spare'; readonly number: number } | { readonly kind: 'delete' };
 
 interface Frame {
-  readonly place: Place;
+  readonly place: SearchState;
   readonly choices: readonly Choice[];
   next: number;
   /**
@@ -99,11 +104,11 @@ interface Frame {
   taken: number | undefined;
 }
 
-export class BlockSearch {
-  readonly #facts: RegisterFacts;
-  readonly #blocks: Blocks;
-  readonly #conditions: Conditions;
-  readonly #lists: BlockLists;
+export class LinearizationSearch {
+  readonly #facts: RegisterAccesses;
+  readonly #blocks: HistoryBlocks;
+  readonly #conditions: FailedCasConstraints;
+  readonly #lists: UnplacedBlocks;
   readonly #limits: SearchLimits;
   readonly #safe: readonly boolean[];
   /**
@@ -111,26 +116,26 @@ export class BlockSearch {
    * unknown-outcome operations used to reach it. The depth-first search stops at its first success, so any state that
    * it has backtracked from is a dead end.
    */
-  readonly #left = new Map<string, readonly Used[]>();
+  readonly #visited = new Map<string, readonly Used[]>();
   #memory = 0;
   states = 0;
 
-  constructor(facts: RegisterFacts, blocks: Blocks, limits: SearchLimits) {
+  constructor(facts: RegisterAccesses, blocks: HistoryBlocks, limits: SearchLimits) {
     this.#facts = facts;
     this.#blocks = blocks;
-    this.#lists = new BlockLists(blocks.blocks);
+    this.#lists = new UnplacedBlocks(blocks.blocks);
     this.#limits = limits;
-    const after = new FirstEndsAfter(blocks.blocks);
-    this.#conditions = keepConditions(facts, blocks, after);
+    const after = new SuccessorEndTimeIndex(blocks.blocks);
+    this.#conditions = buildFailedCasConstraints(facts, blocks, after);
     this.#safe = blocks.blocks.map((block) => this.#isSafe(block, after));
   }
 
-  run(initial: Value): SearchVerdict {
+  run(initial: RegisterValue): SearchVerdict {
     const stack: Frame[] = [];
-    let place: Place | undefined = {
+    let place: SearchState | undefined = {
       value: initial,
-      firstEnd: BEFORE,
-      leaveBy: initial === undefined ? this.#leaveBy(undefined, BEFORE) : Number.POSITIVE_INFINITY,
+      firstEnd: INITIAL_TIME,
+      leaveBy: initial === undefined ? this.#leaveBy(undefined, INITIAL_TIME) : Number.POSITIVE_INFINITY,
       usedDeletes: 0,
       usedSpare: [],
     };
@@ -138,7 +143,7 @@ export class BlockSearch {
       if (place !== undefined) {
         if (this.#lists.isEmpty() && place.leaveBy === Number.POSITIVE_INFINITY) return 'legal';
         this.states += 1;
-        if (this.states > this.#limits.mostStates || this.#memory > this.#limits.mostMemory) return 'undecided';
+        if (this.states > this.#limits.maxStates || this.#memory > this.#limits.maxMemory) return 'undecided';
         stack.push({ place, choices: this.#choicesAt(place), next: 0, taken: undefined });
       }
       const frame = stack.at(-1);
@@ -156,42 +161,42 @@ export class BlockSearch {
    * Appends the chosen operations to the linearization order, and returns the resulting search state. Returns
    * `undefined` if this leaves a failed compare-and-set with no moment at which it could have failed.
    */
-  #take(choice: Choice, place: Place): Place | undefined {
+  #take(choice: Choice, place: SearchState): SearchState | undefined {
     switch (choice.kind) {
       case 'block':
         this.#lists.take(choice.number);
         return this.#after(this.#block(choice.number), place);
       case 'delete': {
-        const after = this.#after(this.#blocks.optionalDeletes[place.usedDeletes] as Block, place);
+        const after = this.#after(this.#blocks.optionalDeletes[place.usedDeletes] as OperationBlock, place);
         return after === undefined ? undefined : { ...after, usedDeletes: place.usedDeletes + 1 };
       }
       case 'spare': {
-        const { value } = this.#facts.spare[choice.number] as SpareWrite;
+        const { value } = this.#facts.spare[choice.number] as UnobservedWrite;
         const usedSpare = [...place.usedSpare, choice.number].sort((a, b) => a - b);
         return { ...place, value, usedSpare, leaveBy: this.#leaveBy(value, place.leaveBy) };
       }
     }
   }
 
-  #after({ tenures, exit, exitEnd }: Block, place: Place): Place | undefined {
+  #after({ periods, exit, exitEnd }: OperationBlock, place: SearchState): SearchState | undefined {
     let carried = place.leaveBy;
-    let value: Value;
-    for (const tenure of tenures) {
-      value = tenure.value;
-      carried = this.#leaveBy(value, Math.min(tenure.firstEnd, carried));
-      if (tenure.lastStart > carried) return undefined;
+    let value: RegisterValue;
+    for (const period of periods) {
+      value = period.value;
+      carried = this.#leaveBy(value, Math.min(period.firstEnd, carried));
+      if (period.lastStart > carried) return undefined;
     }
     if (exit === 'free') return { ...place, value, leaveBy: carried };
-    const goesOn = place.value === undefined && tenures.length === 0;
+    const goesOn = place.value === undefined && periods.length === 0;
     const firstEnd = Math.min(goesOn ? place.firstEnd : carried, exitEnd);
     return { ...place, value: undefined, firstEnd, leaveBy: this.#leaveBy(undefined, firstEnd) };
   }
 
-  #leaveBy(value: Value, firstEnd: number): number {
+  #leaveBy(value: RegisterValue, firstEnd: number): number {
     return this.#conditions.limits.get(value)?.leaveBy(firstEnd) ?? Number.POSITIVE_INFINITY;
   }
 
-  #choicesAt(place: Place): readonly Choice[] {
+  #choicesAt(place: SearchState): readonly Choice[] {
     const choices = place.value === undefined ? this.#choicesInAbsence(place) : this.#choicesAfterValue(place);
     if (choices.length < 2) return choices;
     return this.#isWorthTrying(place) ? choices : [];
@@ -204,13 +209,13 @@ export class BlockSearch {
    * Unconditional writes whose values cannot matter to any failed compare-and-set are compared only by their count.
    * They are interchangeable, because a write with an unknown outcome may take effect at any time after its start.
    */
-  #isWorthTrying(place: Place): boolean {
+  #isWorthTrying(place: SearchState): boolean {
     const { value, leaveBy, firstEnd } = place;
     const leastEnd = this.#leastEnd(place);
     const singular: number[] = [];
     const used: Used = { deletes: place.usedDeletes, fromAnything: 0, fromAbsence: 0 };
     for (const number of place.usedSpare) {
-      const spare = this.#facts.spare[number] as SpareWrite;
+      const spare = this.#facts.spare[number] as UnobservedWrite;
       if (this.#leaveBy(spare.value, leastEnd) !== Number.POSITIVE_INFINITY) singular.push(number);
       else if (spare.from === 'anything') used.fromAnything += 1;
       else if (spare.from.value === undefined) used.fromAbsence += 1;
@@ -220,9 +225,9 @@ export class BlockSearch {
     // the search.
     const what = value === undefined ? `-${firstEnd}` : leaveBy === Number.POSITIVE_INFINITY ? '' : `=${value}`;
     const name = `${leaveBy},${singular.join()}:${this.#lists.name()}:${what}`;
-    const before = this.#left.get(name) ?? [];
+    const before = this.#visited.get(name) ?? [];
     if (before.some((other) => usesNoMore(other, used))) return false;
-    this.#left.set(name, [...before.filter((other) => !usesNoMore(used, other)), used]);
+    this.#visited.set(name, [...before.filter((other) => !usesNoMore(used, other)), used]);
     this.#memory += name.length;
     return true;
   }
@@ -233,11 +238,11 @@ export class BlockSearch {
    * - failed compare-and-sets that are still waiting for the register's value to change;
    * - failed compare-and-sets that start after one of the above has ended.
    */
-  #leastEnd(place: Place): number {
+  #leastEnd(place: SearchState): number {
     return Math.min(place.leaveBy, this.#lists.firstEnd());
   }
 
-  #choicesAfterValue(place: Place): readonly Choice[] {
+  #choicesAfterValue(place: SearchState): readonly Choice[] {
     const ready = this.#ready(place);
     const free = this.#only(ready, 'anything', 'free');
     const safe = free.find((at) => this.#safe[at]);
@@ -245,10 +250,10 @@ export class BlockSearch {
     return [...free.map(blockChoice), ...this.#toAbsence(ready, place), ...this.#spares(place)];
   }
 
-  #choicesInAbsence(place: Place): readonly Choice[] {
+  #choicesInAbsence(place: SearchState): readonly Choice[] {
     const ready = this.#ready(place);
     const around = this.#only(ready, 'absence', 'absence');
-    const harmless = around.find((at) => this.#safe[at] === true || this.#block(at).tenures.length === 0);
+    const harmless = around.find((at) => this.#safe[at] === true || this.#block(at).periods.length === 0);
     if (harmless !== undefined) return [blockChoice(harmless)];
     const { away, isEnough } = this.#outOfAbsence(ready);
     const needAbsence = [...around, ...away].map(blockChoice);
@@ -277,11 +282,11 @@ export class BlockSearch {
    * The list stops at the first step that cannot invalidate a failed compare-and-set (`#isSafe`), because later
    * alternatives need not be tried.
    */
-  #toAbsence(ready: readonly number[], place: Place): readonly Choice[] {
+  #toAbsence(ready: readonly number[], place: SearchState): readonly Choice[] {
     const choices: Choice[] = [];
     for (const at of this.#byFirstEnd(this.#only(ready, 'anything', 'absence'))) {
       choices.push(blockChoice(at));
-      if (this.#safe[at] === true || this.#block(at).tenures.length === 0) return choices;
+      if (this.#safe[at] === true || this.#block(at).periods.length === 0) return choices;
     }
     const deletion = this.#blocks.optionalDeletes[place.usedDeletes];
     // Offer a delete with an unknown outcome as a choice only if the register has a value. Otherwise it would change
@@ -297,11 +302,11 @@ export class BlockSearch {
    * are interchangeable, so only one of them is returned. A conditional write is preferred, because an unconditional
    * one can still be used later.
    */
-  #spares(place: Place): readonly Choice[] {
+  #spares(place: SearchState): readonly Choice[] {
     if (place.leaveBy === Number.POSITIVE_INFINITY) return [];
     const leastEnd = this.#leastEnd(place);
     const choices: Choice[] = [];
-    let plain: { readonly number: number; readonly from: SpareWrite['from'] } | undefined;
+    let plain: { readonly number: number; readonly from: UnobservedWrite['from'] } | undefined;
     for (const [number, { value, from, start }] of this.#facts.spare.entries()) {
       if (!this.#isOpen(start, place)) break;
       if (place.usedSpare.includes(number) || (from !== 'anything' && from.value !== place.value)) continue;
@@ -312,7 +317,7 @@ export class BlockSearch {
   }
 
   /** Whether an operation with an unknown outcome that started at `start` may come next in the linearization order. */
-  #isOpen(start: number, place: Place): boolean {
+  #isOpen(start: number, place: SearchState): boolean {
     return start < place.leaveBy && start < this.#lists.firstEnd();
   }
 
@@ -320,11 +325,11 @@ export class BlockSearch {
    * Returns the blocks of operations that may come next in the linearization. They must respect real-time order, and
    * must start before `place.leaveBy`, the deadline imposed by failed compare-and-sets.
    */
-  #ready(place: Place): number[] {
+  #ready(place: SearchState): number[] {
     return this.#lists.ready().filter((at) => this.#block(at).entryStart < place.leaveBy);
   }
 
-  #only(numbers: readonly number[], entry: Block['entry'], exit: Block['exit']): number[] {
+  #only(numbers: readonly number[], entry: OperationBlock['entry'], exit: OperationBlock['exit']): number[] {
     return numbers.filter((at) => this.#block(at).entry === entry && this.#block(at).exit === exit);
   }
 
@@ -332,13 +337,13 @@ export class BlockSearch {
     return numbers.toSorted((a, b) => this.#block(a).firstEnd - this.#block(b).firstEnd);
   }
 
-  #block(at: number): Block {
-    return this.#blocks.blocks[at] as Block;
+  #block(at: number): OperationBlock {
+    return this.#blocks.blocks[at] as OperationBlock;
   }
 
   /** Whether no failed compare-and-set expects any of the block's values. */
-  #isQuiet({ tenures }: Block): boolean {
-    return tenures.every(({ value }) => !this.#conditions.limits.has(value));
+  #isQuiet({ periods }: OperationBlock): boolean {
+    return periods.every(({ value }) => !this.#conditions.limits.has(value));
   }
 
   /**
@@ -352,9 +357,9 @@ export class BlockSearch {
    *    linearized up to that later block started before T, and so before the CAS ended. The CAS can be linearized among
    *    those operations.
    */
-  #isSafe(block: Block, after: FirstEndsAfter): boolean {
+  #isSafe(block: OperationBlock, after: SuccessorEndTimeIndex): boolean {
     if (!this.#isQuiet(block)) return false;
-    const end = this.#conditions.ends[firstAbove(this.#conditions.ends, block.entryStart)];
+    const end = this.#conditions.ends[upperBound(this.#conditions.ends, block.entryStart)];
     return end === undefined || end > after.leastAfter(block);
   }
 }

@@ -12,24 +12,24 @@
  *    the first reply that no order can explain.
  */
 import { assert } from '@torc/base/assert';
-import { compareMoments, type Moment, type Operation, type Value } from './history.ts';
+import { compareMoments, type Moment, type Operation, type RegisterValue } from './history.ts';
 import { buildBlocks } from './linearizability-blocks.ts';
-import { explain } from './linearizability-explanation.ts';
-import { gatherFacts } from './linearizability-facts.ts';
-import { BlockSearch, type SearchLimits } from './linearizability-search.ts';
+import { explainViolation } from './linearizability-explanation.ts';
+import { collectAccesses } from './linearizability-facts.ts';
+import { LinearizationSearch, type SearchLimits } from './linearizability-search.ts';
 
-export interface RegisterOptions {
+export interface RegisterCheckOptions {
   /** The register's value before the history. */
-  readonly initial?: Value;
+  readonly initial?: RegisterValue;
   readonly limits?: SearchLimits;
 }
 
 export type RegisterVerdict =
   | { readonly verdict: 'legal'; readonly states: number }
   | { readonly verdict: 'undecided'; readonly states: number }
-  | { readonly verdict: 'illegal'; readonly states: number; readonly explanation: Explanation };
+  | { readonly verdict: 'illegal'; readonly states: number; readonly explanation: ViolationExplanation };
 
-export interface Explanation {
+export interface ViolationExplanation {
   /**
    * The shortest prefix of the history that is not linearizable. An operation whose reply came after the end of the
    * prefix is included with an unknown outcome.
@@ -43,21 +43,21 @@ export interface Explanation {
    * The values that the operation `last` could have returned without violating linearizability, if it returns a value.
    * Only recently written values are considered.
    */
-  readonly possible: readonly Value[];
+  readonly possible: readonly RegisterValue[];
   /** The explanation of the violation, as human-readable, multi-line text. */
   readonly text: string;
 }
 
-const LIMITS: SearchLimits = { mostStates: 1_000_000, mostMemory: 1 << 25 };
+const LIMITS: SearchLimits = { maxStates: 1_000_000, maxMemory: 1 << 25 };
 
 /**
  * Limits for the extra searches that build the explanation of a linearizability violation. One explanation takes about
  * fifty searches, so these limits are tighter than `LIMITS`. As a result, the explanation may be less precise.
  */
-const EXPLANATION_LIMITS: SearchLimits = { mostStates: 20_000, mostMemory: 1 << 22 };
+const EXPLANATION_LIMITS: SearchLimits = { maxStates: 20_000, maxMemory: 1 << 22 };
 
 /** Checks whether the operations on one key are linearizable. */
-export function checkRegister(operations: readonly Operation[], options: RegisterOptions = {}): RegisterVerdict {
+export function checkRegister(operations: readonly Operation[], options: RegisterCheckOptions = {}): RegisterVerdict {
   const [first] = operations;
   assert(
     operations.every(({ key }) => key === first?.key),
@@ -65,10 +65,10 @@ export function checkRegister(operations: readonly Operation[], options: Registe
   );
   const { verdict, states, contradiction } = judge(operations, options);
   if (verdict !== 'illegal') return { verdict, states };
-  const brief: RegisterOptions = { ...options, limits: EXPLANATION_LIMITS };
+  const brief: RegisterCheckOptions = { ...options, limits: EXPLANATION_LIMITS };
   const { prefix, why } = shortestIllegal(operations, brief, contradiction);
   const isLegal = (changed: readonly Operation[]): boolean => judge(changed, brief).verdict === 'legal';
-  return { verdict, states, explanation: explain(prefix, why, isLegal, options.initial) };
+  return { verdict, states, explanation: explainViolation(prefix, why, isLegal, options.initial) };
 }
 
 interface Judgement {
@@ -77,12 +77,12 @@ interface Judgement {
   readonly contradiction: string | undefined;
 }
 
-function judge(operations: readonly Operation[], { initial, limits }: RegisterOptions): Judgement {
-  const facts = gatherFacts(operations, initial);
+function judge(operations: readonly Operation[], { initial, limits }: RegisterCheckOptions): Judgement {
+  const facts = collectAccesses(operations, initial);
   const blocks = buildBlocks(facts);
   const { contradiction } = blocks;
   if (contradiction !== undefined) return { verdict: 'illegal', states: 0, contradiction };
-  const search = new BlockSearch(facts, blocks, limits ?? LIMITS);
+  const search = new LinearizationSearch(facts, blocks, limits ?? LIMITS);
   const verdict = search.run(initial);
   return { verdict, states: search.states, contradiction };
 }
@@ -93,7 +93,7 @@ function judge(operations: readonly Operation[], { initial, limits }: RegisterOp
  */
 function shortestIllegal(
   operations: readonly Operation[],
-  options: RegisterOptions,
+  options: RegisterCheckOptions,
   contradiction: string | undefined,
 ): { readonly prefix: readonly Operation[]; readonly why: string | undefined } {
   const moments = operations

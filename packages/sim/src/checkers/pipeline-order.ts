@@ -13,7 +13,7 @@ export interface ModelCommand {
 }
 
 /** Commands of one connection, and the replies that have arrived. */
-export interface Exchange {
+export interface CommandsAndReplies {
   readonly commands: readonly ModelCommand[];
   readonly replies: readonly string[];
 }
@@ -25,11 +25,15 @@ export interface PipelineVerdict {
 }
 
 /** Each of the `readers` has sent only reads. `last` is a reader that began after the writer's last reply. */
-export function checkPipeline(writer: Exchange, readers: readonly Exchange[], last: Exchange): PipelineVerdict {
+export function checkPipeline(
+  writer: CommandsAndReplies,
+  readers: readonly CommandsAndReplies[],
+  last: CommandsAndReplies,
+): PipelineVerdict {
   const states: KeyValues[] = [{}];
   for (const [at, command] of writer.commands.entries()) {
     const reply = writer.replies[at];
-    if (isUnknown(reply)) return { violation: undefined, isComplete: false };
+    if (isUnknownOutcome(reply)) return { violation: undefined, isComplete: false };
     if (isRejection(reply)) continue;
     const values = states.at(-1) as KeyValues;
     const expected = command.run(values);
@@ -43,7 +47,7 @@ export function checkPipeline(writer: Exchange, readers: readonly Exchange[], la
   return { violation: violations.find((violation) => violation !== undefined), isComplete: true };
 }
 
-export function isUnknown(reply: string | undefined): reply is undefined {
+export function isUnknownOutcome(reply: string | undefined): reply is undefined {
   return reply === undefined || reply.startsWith('UNKNOWN');
 }
 
@@ -52,11 +56,11 @@ function isRejection(reply: string): boolean {
 }
 
 /** Each read must see one of the states, and no earlier state than the read before it. */
-function checkReader({ commands, replies }: Exchange, states: readonly KeyValues[]): string | undefined {
+function checkReader({ commands, replies }: CommandsAndReplies, states: readonly KeyValues[]): string | undefined {
   let earliest = 0;
   for (const [at, command] of commands.entries()) {
     const reply = replies[at];
-    if (isUnknown(reply) || isRejection(reply)) continue;
+    if (isUnknownOutcome(reply) || isRejection(reply)) continue;
     while (earliest < states.length && command.run(states[earliest] as KeyValues).reply !== reply) earliest += 1;
     if (earliest === states.length) return `a reader's command ${at}, ${textOf(command)}, saw "${reply}" out of order`;
   }

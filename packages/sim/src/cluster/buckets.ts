@@ -6,30 +6,30 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { TorcNode } from '@torc/node/node';
 
-export const LATEST_DB = 0;
+export const LWW_DB = 0;
 export const SIBLINGS_DB = 1;
 /** The database number of an optional third database, which uses last-write-wins and has its own replica count. */
-export const OTHER_DB = 2;
+export const CUSTOM_REPLICATION_DB = 2;
 
 export interface BucketKey {
   readonly db: number;
   readonly key: string;
 }
 
-export function nameOf({ db, key }: BucketKey): string {
+export function formatBucketKey({ db, key }: BucketKey): string {
   return `${db}/${key}`;
 }
 
 /** Whether the named key is in a last-write-wins database, where a read returns at most one value. */
-export function isLatest(name: string): boolean {
+export function isLastWriteWinsKey(name: string): boolean {
   return !name.startsWith(`${SIBLINGS_DB}/`);
 }
 
 /** Reads a node's local record of a key. If the record is not in memory, reads it from disk synchronously. */
-export function recordAt(node: TorcNode, { db, key }: BucketKey): TorcRecord | undefined {
+export function readLocalRecord(node: TorcNode, { db, key }: BucketKey): TorcRecord | undefined {
   return node.withLoaded(() => node.keyspace.record(db, asciiBytes(key), 0, key.length));
 }
 
-export function textOf(bytes: Uint8Array): string {
+export function bytesToText(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

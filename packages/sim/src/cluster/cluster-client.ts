@@ -1,15 +1,15 @@
 /** A client of a simulated ring. It sends one request or one pipeline at a time, each to a node of its choice. */
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { Probe } from '@torc/base/ports/probe';
 import type { SimRandom } from '../random.ts';
-import { LATEST_DB, nameOf, OTHER_DB, SIBLINGS_DB } from './buckets.ts';
-import { describeCall, isStrong, type Call, type CallLog, type Intent } from './calls.ts';
+import { LWW_DB, formatBucketKey, CUSTOM_REPLICATION_DB, SIBLINGS_DB } from './buckets.ts';
+import { describeCall, wasServedByLeader, type CompletedCall, type CallLog, type ClientRequest } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import type { FaultRunner } from './fault-runner.ts';
-import type { DiskSample } from './on-disks.ts';
-import { scanBucket, type Scan } from './scans.ts';
+import type { FaultInjector } from './fault-injector.ts';
+import type { DurabilitySample } from './write-durability.ts';
+import { scanBucket, type ScanResult } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
-import type { Answer } from './requests.ts';
+import type { RequestResult } from './requests.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { SimMember } from './sim-member.ts';
 
@@ -43,32 +43,32 @@ const MAX_THINK_MS = 40;
  */
 const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
 
-type Drawn = Omit<Intent, 'client' | 'level'>;
+type Drawn = Omit<ClientRequest, 'client' | 'level'>;
 
-export interface ClientWorld {
+export interface ClientContext {
   readonly plan: ClusterPlan;
   readonly world: ClusterWorld;
   readonly log: CallLog;
-  readonly faults: FaultRunner;
+  readonly faults: FaultInjector;
   readonly probe: Probe;
   /**
    * `scans`, `samples` and `violations` are lists shared by all clients, which append their results to them. `scans`
    * holds the completed database scans.
    */
-  readonly scans: Scan[];
-  readonly samples: DiskSample[];
+  readonly scans: ScanResult[];
+  readonly samples: DurabilitySample[];
   readonly violations: string[];
 }
 
 export class ClusterClient {
   readonly #plan: ClientPlan;
-  readonly #run: ClientWorld;
+  readonly #run: ClientContext;
   readonly #random: SimRandom;
   /** The last reply that carried a causal context, by key. */
-  readonly #read = new Map<string, Answer>();
+  readonly #read = new Map<string, RequestResult>();
   readonly #connections = new Map<SimMember, SimConnection>();
 
-  constructor(plan: ClientPlan, run: ClientWorld, random: SimRandom) {
+  constructor(plan: ClientPlan, run: ClientContext, random: SimRandom) {
     this.#plan = plan;
     this.#run = run;
     this.#random = random;
@@ -113,7 +113,7 @@ export class ClusterClient {
     // TORC.LEVEL command, which waits for all earlier commands in the pipeline to finish.
     const readLevel = count > 1 && reads.includes(writeLevel) ? writeLevel : random.pick(reads);
     const pipeline = count > 1 ? `${name}.${first}` : undefined;
-    const intents = Array.from({ length: count }, (_, n): Intent => {
+    const intents = Array.from({ length: count }, (_, n): ClientRequest => {
       const isRead = random.chance(0.45);
       const level = isRead ? readLevel : writeLevel;
       const read = STRONG.has(level) && random.chance(0.5) ? this.#strongRead() : this.#mixedRead();
@@ -121,27 +121,27 @@ export class ClusterClient {
     });
     const timeoutMs = random.chance(hurry) ? HURRIED_MS : undefined;
     if (this.#connections.get(at)?.isOpen !== true) this.#connections.set(at, at.connect());
-    const [only] = intents as [Intent];
+    const [only] = intents as [ClientRequest];
     if (count === 1 && only.kind === 'compare-and-set') return this.#watchAndSet(at, only, timeoutMs);
     if (count > 1) this.#run.probe.reached('clients: pipeline');
     await Promise.all(intents.map((intent) => this.#ask(at, intent, timeoutMs)));
   }
 
   /** Runs a compare-and-set: WATCH, a read, then a write in MULTI/EXEC, which aborts if another client writes first. */
-  async #watchAndSet(at: SimMember, write: Intent, timeoutMs: number | undefined): Promise<void> {
+  async #watchAndSet(at: SimMember, write: ClientRequest, timeoutMs: number | undefined): Promise<void> {
     const read = await this.#ask(at, { ...write, kind: 'read', form: 'watch', value: undefined }, timeoutMs);
     if (read.outcome !== 'applied') return;
     await this.#run.world.sleep(this.#random.fraction() * MAX_THINK_MS);
     await this.#ask(at, { ...write, form: 'multi', expected: read.values[0] }, timeoutMs);
   }
 
-  async #ask(at: SimMember, intent: Intent, timeoutMs: number | undefined): Promise<Answer> {
+  async #ask(at: SimMember, intent: ClientRequest, timeoutMs: number | undefined): Promise<RequestResult> {
     const call = await this.#run.log.ask(at, intent, timeoutMs, this.#connections.get(at));
     const { answer } = call;
-    if (answer.context !== undefined) this.#read.set(nameOf(call), answer);
-    if (answer.outcome !== 'applied' && timeoutMs === undefined && this.#wasOwed(at, call)) {
+    if (answer.context !== undefined) this.#read.set(formatBucketKey(call), answer);
+    if (answer.outcome !== 'applied' && timeoutMs === undefined && this.#hadToSucceed(at, call)) {
       this.#run.violations.push(
-        `key ${nameOf(call)}: ${describeCall(call)} failed, although enough nodes were reachable`,
+        `key ${formatBucketKey(call)}: ${describeCall(call)} failed, although enough nodes were reachable`,
       );
     }
     return answer;
@@ -152,7 +152,7 @@ export class ClusterClient {
    * succeed if a majority of the key's replicas is reachable. At consistency levels `one` and `quorum`, a write that is
    * eligible for hinted handoff must succeed at whichever node receives it.
    */
-  #wasOwed(at: SimMember, call: Call): boolean {
+  #hadToSucceed(at: SimMember, call: CompletedCall): boolean {
     const { level, kind, db, isPlain, answer } = call;
     if (this.#run.plan.shape.isCruel === true) return false;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);
@@ -180,11 +180,11 @@ export class ClusterClient {
   async #sample(at: SimMember, value: string): Promise<void> {
     const { log, samples, world } = this.#run;
     const level = this.#random.pick(this.#plan.writes);
-    const key = { db: LATEST_DB, key: `sample-${value}`, use: 'mixed', isPlain: false } as const;
+    const key = { db: LWW_DB, key: `sample-${value}`, use: 'mixed', isPlain: false } as const;
     const write = await log.ask(at, { ...key, client: this.#plan.name, kind: 'swap', value, level });
     const replicas = world.replicasOf(write);
     if (
-      !isStrong(write) ||
+      !wasServedByLeader(write) ||
       write.placedMs === undefined ||
       replicas.some(({ lostAtMs }) => lostAtMs >= write.invoked.atMs)
     )
@@ -196,7 +196,7 @@ export class ClusterClient {
     const n = this.#random.below(this.#run.plan.workload.keys);
     const sort = ['register', 'counter', 'pair', 'expiring'][n % 4] as string;
     const key = `{${sort}-${n}}`;
-    const db = n % 3 === 2 ? this.#otherDb() : LATEST_DB;
+    const db = n % 3 === 2 ? this.#otherDb() : LWW_DB;
     const twin = sort === 'pair' ? `${key}twin` : undefined;
     const draw = this.#random.fraction();
     const form = draw < 0.25 ? 'multi' : draw < 0.5 && this.#run.plan.workload.hasScripts ? 'script' : undefined;
@@ -206,14 +206,14 @@ export class ClusterClient {
   #mixedRead(): Drawn {
     const { plan, log } = this.#run;
     const n = Math.floor(log.calls.length / CALLS_PER_KEY) + this.#random.below(Math.ceil(plan.workload.keys / 3));
-    const db = this.#random.chance(0.5) ? SIBLINGS_DB : n % 3 === 2 ? this.#otherDb() : LATEST_DB;
+    const db = this.#random.chance(0.5) ? SIBLINGS_DB : n % 3 === 2 ? this.#otherDb() : LWW_DB;
     const form = this.#random.chance(0.6) ? 'torc' : undefined;
     return { kind: 'read', db, key: `mixed-${n}`, form, use: 'mixed', isPlain: true };
   }
 
   #write(read: Drawn, fresh: string, at: SimMember): Drawn {
     const random = this.#random;
-    const saw = this.#read.get(nameOf(read));
+    const saw = this.#read.get(formatBucketKey(read));
     // Delete less often in the database that keeps concurrent versions (siblings). A DEL removes all versions of a key,
     // so frequent deletes would hide lost writes from the checker.
     const isDelete = random.chance(read.db === SIBLINGS_DB ? 0.05 : 0.15);
@@ -232,6 +232,6 @@ export class ClusterClient {
   }
 
   #otherDb(): number {
-    return this.#run.plan.shape.otherCopies === undefined ? LATEST_DB : OTHER_DB;
+    return this.#run.plan.shape.otherCopies === undefined ? LWW_DB : CUSTOM_REPLICATION_DB;
   }
 }

@@ -8,28 +8,28 @@ import { InvariantError } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/node/hints/hint-policy';
-import { CollectionLoad } from './collections/collection-load.ts';
-import { CALM_NETWORK, CRUEL_NETWORK } from '../network/settings.ts';
+import { CollectionWorkload } from './collections/collection-workload.ts';
+import { RELIABLE_NETWORK, UNRELIABLE_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
-import { nameOf } from './buckets.ts';
-import { CallLog, LAST_READER, type Call, type OperationCounts } from './calls.ts';
+import { formatBucketKey } from './buckets.ts';
+import { CallLog, FINAL_READ_CLIENT, type CompletedCall, type OperationCounts } from './call-log.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import type { FaultKind } from './fault-plan.ts';
-import { FaultRunner } from './fault-runner.ts';
-import { compactAll, retireForgotten, unhealed } from './healed.ts';
-import { LayoutOperator } from './layout-operator.ts';
-import { judgeMixed } from './mixed-keys.ts';
-import { judgeDisks, type DiskSample } from './on-disks.ts';
-import { drawPlan, type DrawOptions } from './plan-draw.ts';
-import { planTopology } from './plan-topology.ts';
+import { FaultInjector } from './fault-injector.ts';
+import { compactAll, stopOrphanedNodes, convergenceProblems } from './convergence.ts';
+import { SimShardingOperator } from './sharding-operator.ts';
+import { checkMixedConsistency } from './mixed-keys.ts';
+import { checkWriteDurability, type DurabilitySample } from './write-durability.ts';
+import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
+import { topologyOfPlan } from './plan-topology.ts';
 import type { ClusterPlan } from './plan.ts';
-import { judgeScan, type Scan } from './scans.ts';
-import { judgeCounter, judgeRegister, type RegisterCounts } from './strong-keys.ts';
+import { checkScan, type ScanResult } from './scans.ts';
+import { checkCounterCalls, checkRegisterCalls, type RegisterVerdictCounts } from './strong-keys.ts';
 
 /** Either a plan, or the options from which to generate one. */
-export type ClusterRunOptions = (DrawOptions | { readonly plan: ClusterPlan }) & {
+export type ClusterRunOptions = (GeneratePlanOptions | { readonly plan: ClusterPlan }) & {
   readonly planted?: readonly PlantedBug[];
   /** Called with each line of the trace as it is produced. */
   readonly print?: (line: string) => void;
@@ -43,7 +43,7 @@ export interface ClusterRunResult {
   readonly operations: OperationCounts;
   /** Keys that two clients wrote concurrently. */
   readonly contended: readonly string[];
-  readonly registers: RegisterCounts;
+  readonly registers: RegisterVerdictCounts;
   /** Operations on collections by outcome, and their histories by verdict. */
   readonly collections: Readonly<Record<string, number>>;
   /** Number of injected faults, by kind. */
@@ -65,15 +65,15 @@ export class ClusterRun {
   readonly #random: SimRandom;
   readonly #probe: SimProbe;
   readonly #world: ClusterWorld;
-  readonly #faults: FaultRunner;
-  readonly #collections: CollectionLoad | undefined;
+  readonly #faults: FaultInjector;
+  readonly #collections: CollectionWorkload | undefined;
   readonly #violations: string[] = [];
-  readonly #scans: Scan[] = [];
-  readonly #samples: DiskSample[] = [];
-  readonly #registers: RegisterCounts = { legal: 0, illegal: 0, undecided: 0 };
+  readonly #scans: ScanResult[] = [];
+  readonly #samples: DurabilitySample[] = [];
+  readonly #registers: RegisterVerdictCounts = { legal: 0, illegal: 0, undecided: 0 };
 
   constructor(options: ClusterRunOptions) {
-    const plan = 'plan' in options ? options.plan : drawPlan(options);
+    const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
     const { collections } = plan.workload;
     this.#plan = plan;
@@ -82,38 +82,38 @@ export class ClusterRun {
     this.#world = new ClusterWorld({
       random,
       probe: this.#probe,
-      topology: planTopology(plan.shape),
+      topology: topologyOfPlan(plan.shape),
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
       engineScale: collections?.engineScale ?? 1,
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
-      settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
+      settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       spareAfterMs: plan.shape.spareAfterMs,
       partitionsPerMember: plan.shape.partitionsPerMember,
       print: options.print,
-      accuse: (what) => this.#violations.push(what),
+      reportViolation: (what) => this.#violations.push(what),
     });
-    this.#faults = new FaultRunner(this.#world, random.fork('fault runner'));
+    this.#faults = new FaultInjector(this.#world, random.fork('fault runner'));
     this.log = new CallLog(this.#world);
     this.#collections =
-      collections && new CollectionLoad(plan, collections, this.#world, this.log, random.fork('collections'));
+      collections && new CollectionWorkload(plan, collections, this.#world, this.log, random.fork('collections'));
   }
 
   async run(): Promise<ClusterRunResult> {
     const { scheduler, trace } = this.#world;
     const { shape } = this.#plan;
     try {
-      await this.#live();
+      await this.#runWorkload();
       await this.#heal();
-      await this.#judge();
+      await this.#check();
     } catch (error) {
       if (!(error instanceof InvariantError)) throw error;
       this.#violations.push(`invariant violated: ${error.stack ?? error.message}`);
     }
-    const struck = groupBy(this.#faults.struck, ({ kind }) => kind);
+    const struck = groupBy(this.#faults.injected, ({ kind }) => kind);
     return {
       violations: this.#violations,
       nodes: shape.members.length,
@@ -130,7 +130,7 @@ export class ClusterRun {
     };
   }
 
-  async #live(): Promise<void> {
+  async #runWorkload(): Promise<void> {
     const [world, plan] = [this.#world, this.#plan];
     await world.start();
     this.#faults.begin(plan.faults);
@@ -140,7 +140,7 @@ export class ClusterRun {
     const clients = plan.workload.clients.map(
       (client) => new ClusterClient(client, shared, this.#random.fork(`client ${client.name}`)),
     );
-    const layouts = new LayoutOperator(world, this.#random.fork('layouts'));
+    const layouts = new SimShardingOperator(world, this.#random.fork('layouts'));
     if (plan.layoutEveryMs !== undefined) layouts.begin(plan.layoutEveryMs);
     await world.settle(Promise.all([...clients, this.#collections].flatMap((client) => client?.run() ?? [])));
     await world.settle(layouts.end());
@@ -150,7 +150,7 @@ export class ClusterRun {
     const world = this.#world;
     world.trace.note(() => 'everything heals');
     await world.settle(this.#faults.heal());
-    const keys = [...this.log.byKey().values()].map(([first]) => first as Call);
+    const keys = [...this.log.byKey().values()].map(([first]) => first as CompletedCall);
     let left = await this.#untilHealed(keys);
     if (left.length === 0 && (this.#plan.shape.tombstoneGraceMs ?? Infinity) <= 0) {
       // Wait for the cluster to settle, then compact. The final reads then run against replicas that have purged all
@@ -162,61 +162,71 @@ export class ClusterRun {
     this.#violations.push(...left.map((what) => `after healing: ${what}`));
     if (left.length > 0) return;
     await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
-    this.#violations.push(...((await this.#collections?.judgeHealed()) ?? []));
+    this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
   }
 
   /**
    * Waits for the cluster to recover from the faults. Returns the problems that remain when the wait times out, or an
    * empty list if the cluster recovered.
    */
-  async #untilHealed(keys: readonly Call[]): Promise<readonly string[]> {
+  async #untilHealed(keys: readonly CompletedCall[]): Promise<readonly string[]> {
     const world = this.#world;
     let left: readonly string[] = [];
     for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += LOOK_EVERY_MS) {
       world.slack.wake();
       this.#faults.operator.resumeAll();
-      retireForgotten(world);
+      stopOrphanedNodes(world);
       await world.pass(LOOK_EVERY_MS);
-      left = unhealed(world, keys);
+      left = convergenceProblems(world, keys);
       if (left.length === 0) break;
     }
     return left;
   }
 
-  async #readLast({ db, key, twin, use }: Call): Promise<void> {
-    const read = { client: LAST_READER, kind: 'read', level: 'strict', isPlain: false, db, key, twin, use } as const;
+  async #readLast({ db, key, twin, use }: CompletedCall): Promise<void> {
+    const read = {
+      client: FINAL_READ_CLIENT,
+      kind: 'read',
+      level: 'strict',
+      isPlain: false,
+      db,
+      key,
+      twin,
+      use,
+    } as const;
     const at = this.#random.pick(this.#world.members);
     const { outcome, code = outcome } = (await this.log.ask(at, read, LAST_READ_MS)).answer;
-    if (outcome !== 'applied') this.#violations.push(`after healing: ${at.id} cannot read ${nameOf(read)}: ${code}`);
+    if (outcome !== 'applied')
+      this.#violations.push(`after healing: ${at.id} cannot read ${formatBucketKey(read)}: ${code}`);
   }
 
-  async #judge(): Promise<void> {
-    for (const sample of this.#samples) this.#violations.push(...(await judgeDisks(sample)));
-    this.#violations.push(...(this.#collections?.judgeHistories() ?? []));
-    for (const scan of this.#scans) this.#violations.push(...judgeScan(scan, this.log.calls));
+  async #check(): Promise<void> {
+    for (const sample of this.#samples) this.#violations.push(...(await checkWriteDurability(sample)));
+    this.#violations.push(...(this.#collections?.checkHistories() ?? []));
+    for (const scan of this.#scans) this.#violations.push(...checkScan(scan, this.log.calls));
     this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
     const diverged = this.#probe.counts.get('trees: differs') ?? 0;
     if (diverged > 0)
       this.#violations.push(`${diverged} comparisons found that a caught-up follower differs from its leader`);
-    const hasRot = this.#faults.struck.some(({ kind }) => kind === 'bit-rot');
+    const hasRot = this.#faults.injected.some(({ kind }) => kind === 'bit-rot');
     if (!hasRot && this.#probe.counts.has('follower: a patch does not apply'))
       this.#violations.push('a follower got a patch for a record that it does not have');
     const { departed, members } = this.#world;
     const lostAtMs = Math.max(...[...members, ...departed].map((member) => member.lostAtMs));
     for (const [name, calls] of this.log.byKey()) {
-      const { use } = calls[0] as Call;
+      const { use } = calls[0] as CompletedCall;
       const [first] =
         use === 'mixed'
-          ? judgeMixed(calls, lostAtMs)
+          ? checkMixedConsistency(calls, lostAtMs)
           : use === 'counter'
-            ? judgeCounter(calls)
-            : this.#judgeRegister(calls);
+            ? checkCounterCalls(calls)
+            : this.#checkRegister(calls);
       if (first !== undefined) this.#violations.push(`key ${name}: ${first}`);
     }
   }
 
-  #judgeRegister(calls: readonly Call[]): readonly string[] {
-    const judged = judgeRegister(calls);
+  #checkRegister(calls: readonly CompletedCall[]): readonly string[] {
+    const judged = checkRegisterCalls(calls);
     this.#registers[judged.verdict] += 1;
     return judged.verdict === 'illegal' ? [`not linearizable\n${judged.explanation.text}`] : [];
   }

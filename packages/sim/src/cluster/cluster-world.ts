@@ -3,14 +3,14 @@
  * that a member uses is checked against those of the others.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
-import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
-import { editsOf } from '@torc/cluster/placement/moves';
+import { ringPositionOf } from '@torc/base/position';
+import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
+import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, votersAmong, type NewMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import {
-  AGREED_FORMAT,
+  VOTING_FORMAT,
   type Bucket,
   memberOf,
   type PlacementClass,
@@ -20,22 +20,22 @@ import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES } from '@torc/collections/pages/tre
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { Partitions } from '@torc/node/replication/partitions';
-import { EpochLedger } from '../checkers/epoch-ledger.ts';
+import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import { SimNetwork } from '../network/network.ts';
-import { CALM_NETWORK, type NetworkSettings } from '../network/settings.ts';
+import { RELIABLE_NETWORK, type NetworkSettings } from '../network/settings.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
-import { drawEngineOptions } from '../runs/engine-setting.ts';
+import { randomEngineOptions } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
 import { TimerSlack } from '../timer-slack.ts';
 import type { BucketKey } from './buckets.ts';
-import { Placements } from './placements.ts';
+import { PlacementChecker } from './placement-checker.ts';
 import { SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
 
-const ROOMY = {
+const LARGE_ENGINE_SIZES = {
   segmentBytes: 16_384,
   memoryBytes: 262_144,
   memtableBytes: 32_768,
@@ -71,7 +71,7 @@ export interface ClusterWorldOptions {
   readonly hasSlack?: boolean;
   /** How long a node keeps running after it learns of its removal. */
   readonly lingersMs?: number;
-  accuse(what: string): void;
+  reportViolation(what: string): void;
 }
 
 export class ClusterWorld {
@@ -85,24 +85,24 @@ export class ClusterWorld {
   readonly departed: SimMember[] = [];
   /** The last time a node joined or left. */
   changedAtMs: number = Number.NEGATIVE_INFINITY;
-  readonly placements: Placements;
+  readonly placements: PlacementChecker;
   /** The clients' clock, which belongs to no node. */
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
   readonly #topology: Topology;
-  readonly #epochs: EpochLedger;
+  readonly #epochs: TopologyEpochChecker;
   /** The newest topology that any member has used. */
   #newest: Topology;
   /** The numeric ids of the nodes that were removed as dead. */
-  readonly #givenUp = new Set<number>();
+  readonly #removedAsDead = new Set<number>();
   readonly #retiring = new Set<SimMember>();
 
   constructor(options: ClusterWorldOptions) {
-    const { random, topology, print, settings = CALM_NETWORK } = options;
+    const { random, topology, print, settings = RELIABLE_NETWORK } = options;
     this.#options = options;
     this.#topology = topology;
     this.#newest = topology;
-    this.#epochs = new EpochLedger((what) => options.accuse(what));
+    this.#epochs = new TopologyEpochChecker((what) => options.reportViolation(what));
     this.trace = new Trace(() => this.scheduler.nowMs(), print);
     this.clock = new SimClock(this.scheduler);
     this.network = new SimNetwork(
@@ -113,10 +113,10 @@ export class ClusterWorld {
       },
       settings,
     );
-    this.placements = new Placements(topology, {
+    this.placements = new PlacementChecker(topology, {
       members: () => this.members,
       nowMs: () => this.scheduler.nowMs(),
-      accuse: (what) => options.accuse(what),
+      reportViolation: (what) => options.reportViolation(what),
     });
     this.members = topology.members.map(({ id, actor, host, rack, dc }) => {
       this.network.addHost({ name: host, rack, dc });
@@ -164,7 +164,7 @@ export class ClusterWorld {
   /** Returns the replicas of a key that count towards quorums, in order of preference. */
   replicasOf({ db, key }: BucketKey): readonly SimMember[] {
     const partitions = new Partitions(this.topology);
-    const partition = partitions.at(db, positionOf(asciiBytes(key), 0, key.length));
+    const partition = partitions.at(db, ringPositionOf(asciiBytes(key), 0, key.length));
     const counted = partition === undefined ? [] : partitions.countedOf(partition);
     return counted.flatMap((actor) => this.members.filter((member) => member.actor === actor));
   }
@@ -177,7 +177,7 @@ export class ClusterWorld {
     if (this.#retiring.has(sim)) return;
     this.#retiring.add(sim);
     await sim.retire();
-    if (this.#givenUp.has(sim.actor)) sim.lostAtMs = Math.max(sim.lostAtMs, this.scheduler.nowMs());
+    if (this.#removedAsDead.has(sim.actor)) sim.lostAtMs = Math.max(sim.lostAtMs, this.scheduler.nowMs());
     this.members.splice(this.members.indexOf(sim), 1);
     this.departed.push(sim);
     this.changedAtMs = this.scheduler.nowMs();
@@ -196,10 +196,10 @@ export class ClusterWorld {
     if (topology.epoch <= last.epoch) return;
     this.#newest = topology;
     for (const change of openChanges(last)) {
-      const leaver = leaverOf(last, change)?.actor;
+      const leaver = leavingMemberOf(last, change)?.actor;
       if (leaver === undefined || memberOf(topology, leaver) !== undefined) continue;
       this.#options.probe.reached(change.isDead ? 'members: removed as dead' : 'members: left');
-      if (change.isDead) this.#givenUp.add(leaver);
+      if (change.isDead) this.#removedAsDead.add(leaver);
       this.changedAtMs = this.scheduler.nowMs();
     }
     for (const { id, actor: next, rack, dc } of topology.members.filter((one) => one.actor >= last.nextActor)) {
@@ -221,8 +221,9 @@ export class ClusterWorld {
     const { probe, skewMs = 0 } = this.#options;
     // Engines with tiny memtables flush and compact constantly, which is slow to simulate. Some members therefore get
     // larger memtables and tables. Member 1 always keeps the tiny sizes.
-    const sizes = place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? ROOMY : {};
-    const engine = { ...drawEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
+    const sizes =
+      place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? LARGE_ENGINE_SIZES : {};
+    const engine = { ...randomEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
     for (const size of SCALED_SIZES) engine[size] *= this.#options.engineScale ?? 1;
     const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZES : DEFAULT_TREE_SIZES;
     return new SimMember({
@@ -241,10 +242,10 @@ export class ClusterWorld {
       partitionsPerMember: this.#options.partitionsPerMember ?? 0,
       adopted: (topology) => {
         this.#epochs.used(place.id, topology);
-        this.placements.saw(topology);
+        this.placements.checkTopology(topology);
         this.#follow(place.actor, topology);
       },
-      accuse: (what) => this.#options.accuse(what),
+      reportViolation: (what) => this.#options.reportViolation(what),
       note: (text) => this.trace.note(text),
     });
   }
@@ -271,7 +272,7 @@ export interface ClusterShape {
  */
 export function topologyOf(shape: ClusterShape): Topology {
   const { members, partitionBits, classes, buckets } = shape;
-  const formatNumber = shape.hasFixedAuthority === true ? 1 : AGREED_FORMAT;
+  const formatNumber = shape.hasFixedAuthority === true ? 1 : VOTING_FORMAT;
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
   let topology = bootstrap({ clusterId: 'sim', formatNumber, partitionBits, member: first, classes, buckets });
   for (const member of others) {
@@ -280,5 +281,5 @@ export function topologyOf(shape: ClusterShape): Topology {
   }
   const voters = votersAmong(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
   if (shape.predatesCollections !== true) topology = { ...topology, allowsCollections: true };
-  return changeReplicas({ ...topology, voters }, editsOf(topology, planReplicas(topology)));
+  return changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
 }

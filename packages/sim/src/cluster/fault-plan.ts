@@ -26,11 +26,11 @@ const CHANGE_WEIGHTS = {
   'cancel-change': 0,
 } as const;
 
-export type ChangeKind = keyof typeof CHANGE_WEIGHTS;
+export type MembershipChangeKind = keyof typeof CHANGE_WEIGHTS;
 
-export type FaultKind = ChangeKind | Mishap;
+export type FaultKind = MembershipChangeKind | FailureKind;
 
-type Mishap =
+type FailureKind =
   /** The process dies; its unsynced writes survive in the operating system's cache. */
   | 'kill'
   /** The machine loses power. */
@@ -78,7 +78,7 @@ export interface Fault {
 }
 
 /** Relative frequency of each kind of fault. */
-const WEIGHTS: Readonly<Record<Mishap, number>> = {
+const WEIGHTS: Readonly<Record<FailureKind, number>> = {
   kill: 4,
   power: 4,
   'power-all': 1,
@@ -99,26 +99,26 @@ const WEIGHTS: Readonly<Record<Mishap, number>> = {
   'bit-rot': 3,
 };
 
-const MISHAPS = Object.keys(WEIGHTS) as readonly Mishap[];
-const CHANGE_KINDS = Object.keys(CHANGE_WEIGHTS) as readonly ChangeKind[];
+const FAILURE_KINDS = Object.keys(WEIGHTS) as readonly FailureKind[];
+const CHANGE_KINDS = Object.keys(CHANGE_WEIGHTS) as readonly MembershipChangeKind[];
 
-export const FAULT_KINDS: readonly FaultKind[] = [...MISHAPS, ...CHANGE_KINDS];
+export const FAULT_KINDS: readonly FaultKind[] = [...FAILURE_KINDS, ...CHANGE_KINDS];
 
-export function isChange(kind: FaultKind): kind is ChangeKind {
+export function isMembershipChange(kind: FaultKind): kind is MembershipChangeKind {
   return kind in CHANGE_WEIGHTS;
 }
 
 /** Faults that destroy stored data. Runs without them are checked more strictly. */
-export const DISK_FAULTS: ReadonlySet<FaultKind> = new Set(['disk-lost', 'disk-copy', 'bit-rot']);
+export const DATA_LOSS_FAULTS: ReadonlySet<FaultKind> = new Set(['disk-lost', 'disk-copy', 'bit-rot']);
 
 /** Generates `count` faults that start within `withinMs`, sorted by time. They may overlap. */
-export function drawFaults(
+export function generateFaults(
   random: SimRandom,
   nodes: number,
   count: number,
   { withinMs, takesDisks }: { readonly withinMs: number; readonly takesDisks: boolean },
 ): readonly Fault[] {
-  const drawn = MISHAPS.filter((kind) => takesDisks || !DISK_FAULTS.has(kind));
+  const drawn = FAILURE_KINDS.filter((kind) => takesDisks || !DATA_LOSS_FAULTS.has(kind));
   // Each seed makes a random subset of the fault kinds more frequent, so that some runs combine several normally rare
   // kinds.
   const kinds = drawn.flatMap((kind) => new Array<FaultKind>(WEIGHTS[kind] * random.pick([1, 1, 3, 12])).fill(kind));
@@ -142,9 +142,14 @@ export function drawFaults(
  * change. Some changes are paused or cancelled soon after they start. `takesDisks` says that the faults may destroy
  * stored data, in which case no change reduces the number of replicas.
  */
-export function drawChanges(random: SimRandom, faults: readonly Fault[], count: number, takesDisks: boolean): Fault[] {
+export function generateMembershipChanges(
+  random: SimRandom,
+  faults: readonly Fault[],
+  count: number,
+  takesDisks: boolean,
+): Fault[] {
   const kinds = CHANGE_KINDS.filter((kind) => kind !== 'shrink' || !takesDisks).flatMap((kind) =>
-    new Array<ChangeKind>(CHANGE_WEIGHTS[kind] * random.pick([1, 1, 3])).fill(kind),
+    new Array<MembershipChangeKind>(CHANGE_WEIGHTS[kind] * random.pick([1, 1, 3])).fill(kind),
   );
   return Array.from({ length: faults.length === 0 ? 0 : count }).flatMap(() => {
     const beforeMs = random.below(random.pick([300, 1500, 5000]));

@@ -5,18 +5,18 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
-import { DEFAULT_RING_API, RingApi } from '@torc/node/admin/ring-api';
+import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
 import type { Member } from '@torc/node/member';
 import { RespServer } from '@torc/server/resp/resp-server';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { SimRandom } from '../random.ts';
 import { SimScriptWorkers } from '../script-workers.ts';
 
-export const TIMEOUT_MS = 2500;
+export const COMMAND_TIMEOUT_MS = 2500;
 
 export class MemberServer {
   readonly resp: RespServer;
-  readonly #ringOptions = { ...DEFAULT_RING_API, deadlineMs: TIMEOUT_MS };
+  readonly #ringOptions = { ...DEFAULT_RING_API_OPTIONS, deadlineMs: COMMAND_TIMEOUT_MS };
 
   constructor(member: Member, clock: Clock, random: SimRandom) {
     const ring = new RingApi(member, clock, this.#ringOptions);
@@ -52,7 +52,7 @@ export class MemberServer {
     if (socket.destroyed) return;
     this.#ringOptions.deadlineMs = timeoutMs;
     socket.emit('data', bytes);
-    this.#ringOptions.deadlineMs = Math.max(timeoutMs, TIMEOUT_MS);
+    this.#ringOptions.deadlineMs = Math.max(timeoutMs, COMMAND_TIMEOUT_MS);
   }
 }
 

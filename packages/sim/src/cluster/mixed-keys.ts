@@ -18,37 +18,39 @@
  * hold both with and without a leader are checked.
  */
 import { SIBLINGS_DB } from './buckets.ts';
-import { describeCall, isOrdered, isStrong, LAST_READER, type Call } from './calls.ts';
+import { describeCall, happensBefore, wasServedByLeader, FINAL_READ_CLIENT, type CompletedCall } from './call-log.ts';
 
 /**
  * Checks the calls on one key against the rules in the file header, and returns the violations. `lostAtMs` is the last
  * time that a disk lost data. Writes stored for hinted handoff before then are allowed to be missing.
  */
-export function judgeMixed(calls: readonly Call[], lostAtMs: number): readonly string[] {
+export function checkMixedConsistency(calls: readonly CompletedCall[], lostAtMs: number): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
   const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'DISKFULL');
-  const kept = writes.filter((write) => isStrong(write) || write.invoked.atMs > lostAtMs);
-  const strongReads = reads.filter(isStrong);
+  const kept = writes.filter((write) => wasServedByLeader(write) || write.invoked.atMs > lostAtMs);
+  const strongReads = reads.filter(wasServedByLeader);
   return reads.flatMap((read) => {
     const { values } = read.answer;
-    const begun = writes.filter((write) => !isOrdered(read, write));
+    const begun = writes.filter((write) => !happensBefore(read, write));
     const shown = begun.filter((write) => shows(read, write.value));
-    const undone = isStrong(read) ? [] : refused.filter((write) => !isOrdered(read, write) && shows(read, write.value));
+    const undone = wasServedByLeader(read)
+      ? []
+      : refused.filter((write) => !happensBefore(read, write) && shows(read, write.value));
     if (undone.length > 0) return [];
-    if (shown.length < (isStrong(read) ? values.length : new Set(values).size))
+    if (shown.length < (wasServedByLeader(read) ? values.length : new Set(values).size))
       return [`${describeCall(read)} returns a value twice, or one that was never written`];
-    const missed = kept.find((write) => isBound(read, write) && !reflects(read, shown, write, begun));
+    const missed = kept.find((write) => mustSee(read, write) && !reflects(read, shown, write, begun));
     if (missed !== undefined) return [`${describeCall(read)} misses ${describeCall(missed)}`];
-    return isStrong(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];
+    return wasServedByLeader(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];
   });
 }
 
-function shows(read: Call, value: string | undefined): boolean {
+function shows(read: CompletedCall, value: string | undefined): boolean {
   return value !== undefined && read.answer.values.includes(value);
 }
 
-function saw(write: Call, { value }: Call): boolean {
+function saw(write: CompletedCall, { value }: CompletedCall): boolean {
   return value !== undefined && write.saw?.values.includes(value) === true;
 }
 
@@ -62,12 +64,14 @@ function saw(write: Call, { value }: Call): boolean {
  * - The write is not known to have gone through a leader, and the read was sent to the same node. Either a leader
  *   served the read, or the node is a replica and accepted the write for hinted handoff.
  */
-function isBound(read: Call, write: Call): boolean {
-  if (write.answer.outcome !== 'applied' || !isOrdered(write, read)) return false;
+function mustSee(read: CompletedCall, write: CompletedCall): boolean {
+  if (write.answer.outcome !== 'applied' || !happensBefore(write, read)) return false;
   if (sharesReplica(read, write)) return true;
-  if (isStrong(write)) return isStrong(read);
-  if (read.client === LAST_READER) return true;
-  return read.node === write.node && (isStrong(read) || (read.isAtReplica && write.answer.isWeak === true));
+  if (wasServedByLeader(write)) return wasServedByLeader(read);
+  if (read.client === FINAL_READ_CLIENT) return true;
+  return (
+    read.node === write.node && (wasServedByLeader(read) || (read.isAtReplica && write.answer.isLeaderless === true))
+  );
 }
 
 /**
@@ -75,21 +79,26 @@ function isBound(read: Call, write: Call): boolean {
  * This requires that the key's replicas did not change in between. Deletes are excluded, because a delete writes
  * nothing if the key is absent.
  */
-function sharesReplica(read: Call, { dc, level, placedMs, value }: Call): boolean {
+function sharesReplica(read: CompletedCall, { dc, level, placedMs, value }: CompletedCall): boolean {
   if (value === undefined || placedMs === undefined || placedMs !== read.placedMs) return false;
   if (read.level !== 'local_quorum') return level === 'all' && read.isAtReplica;
   return level === 'each_quorum' || (level === 'local_quorum' && dc === read.dc);
 }
 
-function reflects(read: Call, shown: readonly Call[], write: Call, begun: readonly Call[]): boolean {
-  const isCommitted = isStrong(read) && write.saw?.isWeak !== true;
-  if (shown.some((other) => saw(write, other) && (isCommitted || other.answer.isWeak === true))) return false;
+function reflects(
+  read: CompletedCall,
+  shown: readonly CompletedCall[],
+  write: CompletedCall,
+  begun: readonly CompletedCall[],
+): boolean {
+  const isCommitted = wasServedByLeader(read) && write.saw?.isLeaderless !== true;
+  if (shown.some((other) => saw(write, other) && (isCommitted || other.answer.isLeaderless === true))) return false;
   if (shown.includes(write)) return true;
   if (write.db === SIBLINGS_DB) {
     // In a database that keeps concurrent versions, a value can disappear in only two ways. Either a client read it and
     // then overwrote it, or a DEL removed all versions known to the node that ran the DEL.
     if (write.value === undefined)
-      return !shown.some((other) => [other, write, read].every(isStrong) && isOlder(other, write));
+      return !shown.some((other) => [other, write, read].every(wasServedByLeader) && isOlder(other, write));
     return begun.some((other) => saw(other, write) || (other.value === undefined && !isOlder(other, write)));
   }
   const winners = shown.length > 0 ? shown : begun.filter(({ value }) => value === undefined);
@@ -101,14 +110,14 @@ function reflects(read: Call, shown: readonly Call[], write: Call, begun: readon
  * was applied and precedes `second`. That alone is not enough, because node clocks differ. The two writes must also
  * both have gone through a leader, or both through the same node.
  */
-function isOlder(first: Call, second: Call): boolean {
-  if (first.answer.outcome !== 'applied' || !isOrdered(first, second)) return false;
-  return (isStrong(first) && isStrong(second)) || first.node === second.node;
+function isOlder(first: CompletedCall, second: CompletedCall): boolean {
+  if (first.answer.outcome !== 'applied' || !happensBefore(first, second)) return false;
+  return (wasServedByLeader(first) && wasServedByLeader(second)) || first.node === second.node;
 }
 
-function cameBack(value: string, read: Call, reads: readonly Call[]): readonly string[] {
+function cameBack(value: string, read: CompletedCall, reads: readonly CompletedCall[]): readonly string[] {
   const first = reads.find((other) => shows(other, value)) ?? read;
-  const gone = reads.find((other) => isOrdered(first, other) && isOrdered(other, read) && !shows(other, value));
+  const gone = reads.find((other) => happensBefore(first, other) && happensBefore(other, read) && !shows(other, value));
   return gone === undefined
     ? []
     : [`${describeCall(read)} returns ${value} again, which was gone in ${describeCall(gone)}`];

@@ -4,11 +4,11 @@
  */
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
-import { GrowthApi } from '@torc/node/admin/growth-api';
-import type { ChangeStatus, JoiningNode, Refused } from '@torc/node/admin/change-results';
+import { MembershipApi } from '@torc/node/admin/membership-api';
+import type { ChangeStatus, JoiningNode, RefusedChange } from '@torc/node/admin/change-results';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import type { ChangeKind } from './fault-plan.ts';
+import type { MembershipChangeKind } from './fault-plan.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** Timeout for a request. It is longer than the node's own timeout. */
@@ -17,17 +17,20 @@ const ANSWER_MS = 15_000;
 const MAX_MEMBERS = 8;
 
 /**
- * Runs `ask` on the member `at`, passing it that member's API for membership changes (`GrowthApi`). Resolves to
+ * Runs `ask` on the member `at`, passing it that member's API for membership changes (`MembershipApi`). Resolves to
  * undefined if the member does not reply.
  */
-export function askGrowth<T>(at: SimMember, ask: (growth: GrowthApi) => Promise<T>): Promise<T | undefined> {
-  return at.serve(() => ask(new GrowthApi(at.running, at.clock)), ANSWER_MS);
+export function callMembershipApi<T>(
+  at: SimMember,
+  ask: (growth: MembershipApi) => Promise<T>,
+): Promise<T | undefined> {
+  return at.serve(() => ask(new MembershipApi(at.running, at.clock)), ANSWER_MS);
 }
 
-export class Operator {
+export class SimOperator {
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
-  readonly #asking = new Set<Promise<unknown>>();
+  readonly #pendingRequests = new Set<Promise<unknown>>();
   #joiners = 0;
 
   constructor(world: ClusterWorld, random: SimRandom) {
@@ -39,26 +42,26 @@ export class Operator {
    * Asks a running member to make a membership change that concerns `subject`. The request is not retried, and a
    * rejection is not a test failure.
    */
-  ask(kind: ChangeKind, subject: SimMember): void {
+  ask(kind: MembershipChangeKind, subject: SimMember): void {
     const at = this.#anyRunning();
     if (at === undefined) return;
-    const asking = askGrowth(at, (growth) => this.#request(growth, kind, subject)).then((answer) => {
-      this.#asking.delete(asking);
+    const asking = callMembershipApi(at, (growth) => this.#request(growth, kind, subject)).then((answer) => {
+      this.#pendingRequests.delete(asking);
       const text = answer === undefined ? 'no answer' : 'refused' in answer ? answer.message : `change ${answer.id}`;
       this.#world.trace.note(() => `${kind} ${subject.id} at ${at.id}: ${text}`);
     });
-    this.#asking.add(asking);
+    this.#pendingRequests.add(asking);
   }
 
   /** Resolves when all requests for membership changes that are in flight have completed. */
   async rest(): Promise<void> {
-    await Promise.all(this.#asking);
+    await Promise.all(this.#pendingRequests);
   }
 
   resumeAll(): void {
     for (const { id, state } of openChanges(this.#world.topology)) {
       const at = state === 'paused' ? this.#anyRunning() : undefined;
-      if (at !== undefined) void askGrowth(at, (growth) => growth.resume(id));
+      if (at !== undefined) void callMembershipApi(at, (growth) => growth.resume(id));
     }
   }
 
@@ -67,7 +70,11 @@ export class Operator {
     return running.length === 0 ? undefined : this.#random.pick(running);
   }
 
-  #request(growth: GrowthApi, kind: ChangeKind, subject: SimMember): Promise<ChangeStatus | Refused> {
+  #request(
+    growth: MembershipApi,
+    kind: MembershipChangeKind,
+    subject: SimMember,
+  ): Promise<ChangeStatus | RefusedChange> {
     const { topology } = this.#world;
     const node = subject.id;
     const newest = openChanges(topology).at(-1)?.id ?? 0;

@@ -5,8 +5,8 @@
  * Everything that the plan does not specify is derived from its seed. Each consumer has its own named random stream, so
  * removing one client does not change the random choices of another.
  */
-import type { Level } from '@torc/base/level';
-import type { CollectionType } from './collections/draw-commands.ts';
+import type { Level } from '@torc/base/consistency-level';
+import type { CollectionType } from './collections/command-generator.ts';
 import { FAULT_KINDS, type Fault } from './fault-plan.ts';
 
 /**
@@ -18,7 +18,7 @@ const PLAN_FORMAT = 1;
 export interface ClusterPlan {
   readonly format: typeof PLAN_FORMAT;
   readonly seed: number;
-  readonly shape: ShapePlan;
+  readonly shape: ClusterShapePlan;
   readonly workload: WorkloadPlan;
   /** The faults to inject, sorted by time. They refer to members by their index in `shape.members`. */
   readonly faults: readonly Fault[];
@@ -26,7 +26,7 @@ export interface ClusterPlan {
   readonly layoutEveryMs?: number;
 }
 
-export interface ShapePlan {
+export interface ClusterShapePlan {
   readonly members: readonly MemberPlan[];
   /** The ring has 2^partitionBits partitions. */
   readonly partitionBits: number;
@@ -65,7 +65,7 @@ export interface WorkloadPlan {
    * third as many, which clients access at a mix of consistency levels.
    */
   readonly keys: number;
-  readonly pace: PacePlan;
+  readonly pace: RequestTimingPlan;
   /** Whether some requests for those keys are Lua scripts. */
   readonly hasScripts?: boolean;
   readonly clients: readonly ClientPlan[];
@@ -89,7 +89,7 @@ export interface CollectionsPlan {
  * The timing of client requests. All clients start their bursts together, so that they contend, and are idle in
  * between.
  */
-export interface PacePlan {
+export interface RequestTimingPlan {
   /** Mean pause between two operations of a client. */
   readonly pauseMs: number;
   /** Number of operations that each client sends in one burst. 0 means continuous load without bursts. */
@@ -110,16 +110,16 @@ export interface ClientPlan {
   readonly hurry: number;
 }
 
-export function planNodes({ shape }: ClusterPlan): number {
+export function countNodes({ shape }: ClusterPlan): number {
   return shape.members.length;
 }
 
-export function planOperations({ workload }: ClusterPlan): number {
+export function countOperations({ workload }: ClusterPlan): number {
   return workload.clients.reduce((sum, { operations }) => sum + operations, 0);
 }
 
 /** Validates a stored plan. Throws a `RangeError` that describes the problem. */
-export function planOf(stored: unknown): ClusterPlan {
+export function parsePlan(stored: unknown): ClusterPlan {
   const plan = stored as ClusterPlan;
   const refuse = (why: string): never => {
     throw new RangeError(`invalid cluster run plan: ${why}`);

@@ -5,7 +5,7 @@
 import type { Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
-import { type MemberServer, SimSocket, TIMEOUT_MS } from './member-server.ts';
+import { type MemberServer, SimSocket, COMMAND_TIMEOUT_MS } from './member-server.ts';
 
 export class RawConnection {
   /** All replies and messages so far. */
@@ -31,7 +31,7 @@ export class RawConnection {
   send(command: Uint8Array): void {
     if (this.#unsent.push(command) > 1) return;
     this.#clock.setTimer(0, () =>
-      this.#server?.deliver(this.#socket, Buffer.concat(this.#unsent.splice(0)), TIMEOUT_MS),
+      this.#server?.deliver(this.#socket, Buffer.concat(this.#unsent.splice(0)), COMMAND_TIMEOUT_MS),
     );
   }
 

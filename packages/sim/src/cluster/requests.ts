@@ -6,18 +6,18 @@
  */
 import { assert } from '@torc/base/assert';
 import { hexBytes, hexText } from '@torc/base/hex';
-import { levelText, type Level } from '@torc/base/level';
+import { levelText, type Level } from '@torc/base/consistency-level';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { SIBLINGS_DB, textOf, type BucketKey } from './buckets.ts';
+import { SIBLINGS_DB, bytesToText, type BucketKey } from './buckets.ts';
 
 export interface SimRequest extends BucketKey {
   /** The operation. `swap` writes a value and returns the old one. `increment` returns the new value. */
   readonly kind: 'read' | 'write' | 'swap' | 'compare-and-set' | 'increment';
   readonly level: Level;
   /**
-   * Whether this is a simple read or write. At a level in `WEAK_LEVELS`, such a request can be served without the
+   * Whether this is a simple read or write. At a level in `LEADERLESS_LEVELS`, such a request can be served without the
    * partition's leader.
    */
   readonly isPlain: boolean;
@@ -39,7 +39,7 @@ export interface SimRequest extends BucketKey {
   readonly twin?: string | undefined;
 }
 
-export interface Answer {
+export interface RequestResult {
   /**
    * The outcome of the request. `unknown` means that the reply does not say whether it took effect, and `silent` means
    * that the node never replied.
@@ -48,15 +48,15 @@ export interface Answer {
   /** The live values that were returned. A last-write-wins (`latest`) database returns at most one. */
   readonly values: readonly string[];
   readonly context?: VersionVector | undefined;
-  /** The code of the error reply, or `CONDITION_FAILED`, `ABORTED` or `ABANDONED`. */
+  /** The code of the error reply, or `CONDITION_FAILED`, `EXEC_ABORTED` or `ABANDONED`. */
   readonly code?: string;
   /** Whether the request was served without a leader, from replicas and hints. Undefined if the reply does not say. */
-  readonly isWeak?: boolean | undefined;
+  readonly isLeaderless?: boolean | undefined;
 }
 
 export const CONDITION_FAILED = 'condition-failed';
 /** EXEC did nothing, because a watched key had changed. */
-export const ABORTED = 'aborted';
+export const EXEC_ABORTED = 'aborted';
 /**
  * The result code of a request that failed because its node stopped being the leader of a partition. This need not be
  * the request's own partition: partitions share write batches, and every request waiting for an affected batch fails.
@@ -67,9 +67,9 @@ const ABANDONED = 'abandoned';
  * One RESP command and the parser for its reply. `parse` returns undefined for a reply that is invalid for this
  * command.
  */
-export interface Step {
+export interface RespCommand {
   readonly args: readonly string[];
-  readonly parse: (reply: Reply) => Answer | undefined;
+  readonly parse: (reply: Reply) => RequestResult | undefined;
   /** Whether error replies go to `parse` too. By default, only the errors that faults can cause are valid. */
   readonly takesErrors?: boolean;
 }
@@ -79,7 +79,7 @@ const FOR_EACH_KEY = `local replies = {}
 for i, key in ipairs(KEYS) do replies[i] = redis.call(ARGV[1], key, unpack(ARGV, 2)) end
 return replies`;
 
-const WEAK_LEVELS: ReadonlySet<Level> = new Set([1, 'one', 'quorum', 'local_one', 'local_quorum']);
+const LEADERLESS_LEVELS: ReadonlySet<Level> = new Set([1, 'one', 'quorum', 'local_one', 'local_quorum']);
 
 /**
  * Matches the errors that a well-formed command may get. One of them, "the context is ahead", follows a clock jump: the
@@ -89,33 +89,33 @@ const EXPECTED_ERROR =
   /^(UNKNOWN|UNAVAILABLE|TIMEOUT|LEVEL|DISKFULL|OOM|DAMAGED|IOERR|SIBLINGS|STOPPED|EXECABORT|ERR the context is ahead)/;
 
 /** Whether the request's kind and consistency level allow it to be served without the partition's leader. */
-export function mayBeWeak({ isPlain, level }: SimRequest): boolean {
-  return isPlain && WEAK_LEVELS.has(level);
+export function mayRunLeaderless({ isPlain, level }: SimRequest): boolean {
+  return isPlain && LEADERLESS_LEVELS.has(level);
 }
 
 /** The commands that put a connection into the state that the request needs. */
-export function setupOf({ db, level }: Pick<SimRequest, 'db' | 'level'>): readonly Step[] {
+export function setupCommandsFor({ db, level }: Pick<SimRequest, 'db' | 'level'>): readonly RespCommand[] {
   const levels = ['TORC.LEVEL', 'READ', levelText(level), 'WRITE', levelText(level)];
   return [
     { args: ['SELECT', String(db)], parse: parseOk },
-    { args: levels, parse: (reply) => (textsOf(reply)?.[0] === 'read' ? applied() : undefined) },
+    { args: levels, parse: (reply) => (bulkStringsOf(reply)?.[0] === 'read' ? applied() : undefined) },
   ];
 }
 
 /** Returns the commands that implement a request. The reply to the last one is the request's result. */
-export function stepsOf(request: SimRequest): readonly Step[] {
+export function commandsFor(request: SimRequest): readonly RespCommand[] {
   const { form, isPlain, key, kind, level, twin, value } = request;
   const keys = twin === undefined ? [key] : [key, twin];
   // Use GETEX for a read that must be served by the leader. Without options it is equivalent to GET, but GET may be
   // served by other replicas.
-  const getAtLeader: Step = { args: ['GETEX', key], parse: parseValue };
+  const getAtLeader: RespCommand = { args: ['GETEX', key], parse: parseValue };
   if (form === 'watch') return [{ args: ['WATCH', ...keys], parse: parseOk }, getAtLeader];
   if (form === 'multi') return transactionOf(request, keys);
   if (form === 'script') return [scriptOf(request, keys)];
   if (kind === 'compare-and-set') return [conditionalSet(request, keys)];
   if (kind !== 'read' && kind !== 'write')
     return twin === undefined ? [stepOf(request, key)] : transactionOf(request, keys);
-  if (!isPlain && WEAK_LEVELS.has(level))
+  if (!isPlain && LEADERLESS_LEVELS.has(level))
     return kind === 'read' && twin === undefined ? [getAtLeader] : transactionOf(request, keys);
   if (twin === undefined) return [stepOf(request, key)];
   if (kind === 'read') return [{ args: ['MGET', ...keys], parse: (reply) => parseTwins(reply, 2, parseValue) }];
@@ -124,23 +124,26 @@ export function stepsOf(request: SimRequest): readonly Step[] {
 }
 
 /** Interprets a reply. Returns undefined if it cannot belong to this command. */
-export function answerOf({ parse, takesErrors }: Omit<Step, 'args'>, reply: Reply): Answer | undefined {
+export function interpretReply(
+  { parse, takesErrors }: Omit<RespCommand, 'args'>,
+  reply: Reply,
+): RequestResult | undefined {
   if (!(reply instanceof ErrorReply) || takesErrors === true) return parse(reply);
   if (!EXPECTED_ERROR.test(reply.text)) return undefined;
   const code = reply.text.includes('stopped leading') ? ABANDONED : reply.code;
   return { outcome: reply.code === 'UNKNOWN' ? 'unknown' : 'rejected', values: [], code };
 }
 
-export function isList(reply: Reply): reply is readonly Reply[] {
+export function isArrayReply(reply: Reply): reply is readonly Reply[] {
   return Array.isArray(reply);
 }
 
 /** Returns the strings in a RESP array of bulk strings, or undefined if the reply has another type. */
-export function textsOf(reply: Reply): string[] | undefined {
-  return isList(reply) && reply.every((item) => item instanceof Uint8Array) ? reply.map(textOf) : undefined;
+export function bulkStringsOf(reply: Reply): string[] | undefined {
+  return isArrayReply(reply) && reply.every((item) => item instanceof Uint8Array) ? reply.map(bytesToText) : undefined;
 }
 
-function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key: string): Step {
+function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key: string): RespCommand {
   const isTorc = form === 'torc' || db === SIBLINGS_DB || context !== undefined;
   if (kind === 'read')
     return isTorc ? { args: ['TORC.GET', key, 'MET'], parse: parseTorcGet } : { args: ['GET', key], parse: parseValue };
@@ -156,7 +159,7 @@ function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key
 }
 
 /** A compare-and-set in one command. Without an expected value, the condition is that the keys are absent. */
-function conditionalSet({ expected, key, value }: SimRequest, keys: readonly string[]): Step {
+function conditionalSet({ expected, key, value }: SimRequest, keys: readonly string[]): RespCommand {
   assert(value !== undefined, 'a compare-and-set writes a value');
   if (expected !== undefined) {
     assert(keys.length === 1, 'without WATCH, only one key can be compared with a value');
@@ -170,22 +173,24 @@ function conditionalSet({ expected, key, value }: SimRequest, keys: readonly str
 }
 
 /** Runs the request's command for each key, in one script. */
-function scriptOf(request: SimRequest, keys: readonly string[]): Step {
+function scriptOf(request: SimRequest, keys: readonly string[]): RespCommand {
   const { args, parse } = stepOf(request, request.key);
   const head = [request.kind === 'read' ? 'EVAL_RO' : 'EVAL', FOR_EACH_KEY, String(keys.length)];
   return { args: [...head, ...keys, ...args.toSpliced(1, 1)], parse: (reply) => parseTwins(reply, keys.length, parse) };
 }
 
-function transactionOf(request: SimRequest, keys: readonly string[]): readonly Step[] {
+function transactionOf(request: SimRequest, keys: readonly string[]): readonly RespCommand[] {
   const queued = keys.map((key) => stepOf(request, key));
-  const { parse } = queued[0] as Step;
+  const { parse } = queued[0] as RespCommand;
   const mayAbort = request.kind === 'compare-and-set';
   return [
     { args: ['MULTI'], parse: parseOk },
-    ...queued.map(({ args }): Step => ({ args, parse: (reply) => (reply === 'QUEUED' ? applied() : undefined) })),
+    ...queued.map(
+      ({ args }): RespCommand => ({ args, parse: (reply) => (reply === 'QUEUED' ? applied() : undefined) }),
+    ),
     {
       args: ['EXEC'],
-      parse: (reply) => (reply === null && mayAbort ? rejected(ABORTED) : parseTwins(reply, keys.length, parse)),
+      parse: (reply) => (reply === null && mayAbort ? rejected(EXEC_ABORTED) : parseTwins(reply, keys.length, parse)),
     },
   ];
 }
@@ -194,42 +199,42 @@ function transactionOf(request: SimRequest, keys: readonly string[]): readonly S
  * Parses the replies for a pair of keys that are always written together, and so must have equal values. If the values
  * differ, returns a made-up value that was never written, which the checker then reports as a violation.
  */
-function parseTwins(reply: Reply, count: number, parse: Step['parse']): Answer | undefined {
-  if (!isList(reply) || reply.length !== count) return undefined;
-  const answers = reply.map((item) => answerOf({ parse }, item));
+function parseTwins(reply: Reply, count: number, parse: RespCommand['parse']): RequestResult | undefined {
+  if (!isArrayReply(reply) || reply.length !== count) return undefined;
+  const answers = reply.map((item) => interpretReply({ parse }, item));
   const [first, second] = [answers[0], answers.at(-1)];
   if (first === undefined || first.outcome !== second?.outcome) return undefined;
   return first.values[0] === second.values[0] ? first : applied(`torn(${first.values[0]},${second.values[0]})`);
 }
 
-function parseOk(reply: Reply): Answer | undefined {
+function parseOk(reply: Reply): RequestResult | undefined {
   return reply === 'OK' ? applied() : undefined;
 }
 
-function parseCount(reply: Reply): Answer | undefined {
+function parseCount(reply: Reply): RequestResult | undefined {
   return typeof reply === 'number' ? applied() : undefined;
 }
 
-function parseValue(reply: Reply): Answer | undefined {
-  return reply === null ? applied() : reply instanceof Uint8Array ? applied(textOf(reply)) : undefined;
+function parseValue(reply: Reply): RequestResult | undefined {
+  return reply === null ? applied() : reply instanceof Uint8Array ? applied(bytesToText(reply)) : undefined;
 }
 
-function parseTorcGet(reply: Reply): Answer | undefined {
-  const [met, hex = '', ...values] = textsOf(reply) ?? [];
+function parseTorcGet(reply: Reply): RequestResult | undefined {
+  const [met, hex = '', ...values] = bulkStringsOf(reply) ?? [];
   const context = hexBytes(hex);
   if ((met !== 'eventual' && met !== 'linearizable') || context === undefined) return undefined;
-  return { outcome: 'applied', values, context: decodeVector(context), isWeak: met === 'eventual' };
+  return { outcome: 'applied', values, context: decodeVector(context), isLeaderless: met === 'eventual' };
 }
 
-function parseTorcPut(reply: Reply): Answer | undefined {
-  const [field, met] = (isList(reply) && textsOf(reply.slice(-2))) || [];
-  return field === 'met' ? { ...applied(), isWeak: met === 'eventual' } : undefined;
+function parseTorcPut(reply: Reply): RequestResult | undefined {
+  const [field, met] = (isArrayReply(reply) && bulkStringsOf(reply.slice(-2))) || [];
+  return field === 'met' ? { ...applied(), isLeaderless: met === 'eventual' } : undefined;
 }
 
-function applied(...values: string[]): Answer {
+function applied(...values: string[]): RequestResult {
   return { outcome: 'applied', values };
 }
 
-function rejected(code: string): Answer {
+function rejected(code: string): RequestResult {
   return { outcome: 'rejected', values: [], code };
 }

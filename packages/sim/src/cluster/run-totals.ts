@@ -2,9 +2,9 @@
  * Totals over many seeds: operations, faults, branches reached and violations. The totals are plain data, so that those
  * of several runs can be stored and merged.
  */
-import type { SeedRun } from './seed-run.ts';
+import type { SeedResult } from './seed-run.ts';
 
-export interface TotalsData {
+export interface RunTotalsJson {
   readonly seeds: number;
   /** Number of runs with enough activity to be a meaningful test. `countingMs` is their total simulated time. */
   readonly counting: number;
@@ -29,7 +29,7 @@ export interface TotalsData {
 const HOUR_MS = 3_600_000;
 
 export class RunTotals {
-  #data: TotalsData = {
+  #data: RunTotalsJson = {
     seeds: 0,
     counting: 0,
     countingMs: 0,
@@ -43,7 +43,7 @@ export class RunTotals {
     lacks: {},
   };
 
-  get data(): TotalsData {
+  get data(): RunTotalsJson {
     return this.#data;
   }
 
@@ -51,7 +51,7 @@ export class RunTotals {
     return this.#data.virtualMs / HOUR_MS;
   }
 
-  add(run: SeedRun): void {
+  add(run: SeedResult): void {
     const counts = run.lacks.length === 0;
     const [what] = run.violations;
     this.merge({
@@ -72,7 +72,7 @@ export class RunTotals {
     });
   }
 
-  merge(other: TotalsData): void {
+  merge(other: RunTotalsJson): void {
     const mine = this.#data;
     this.#data = {
       seeds: mine.seeds + other.seeds,

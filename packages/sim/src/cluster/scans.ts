@@ -5,10 +5,10 @@
 import type { Reply } from '@torc/wire/resp/reply';
 import { isCollectionKey } from './collections/key-names.ts';
 import type { SimRandom } from '../random.ts';
-import { LATEST_DB } from './buckets.ts';
-import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.ts';
+import { LWW_DB } from './buckets.ts';
+import { wasServedByLeader, precedes, type CompletedCall, type CallLog, type CallInterval } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import { isList, textsOf, type Answer } from './requests.ts';
+import { isArrayReply, bulkStringsOf, type RequestResult } from './requests.ts';
 
 const MAX_FAILURES = 3;
 
@@ -16,7 +16,11 @@ const MAX_FAILURES = 3;
  * Scans a whole database with SCAN, one page of keys at a time. Returns undefined if the scan was abandoned because too
  * many SCAN commands failed.
  */
-export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimRandom): Promise<Scan | undefined> {
+export async function scanBucket(
+  world: ClusterWorld,
+  log: CallLog,
+  random: SimRandom,
+): Promise<ScanResult | undefined> {
   const invoked = log.now();
   const keys = new Set<string>();
   const count = random.pick(['3', '10', '100']);
@@ -24,7 +28,7 @@ export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimR
     const at = random.pick(world.members);
     const connection = at.member && at.connect();
     const step = { args: ['SCAN', cursor, 'COUNT', count], parse: parsePage };
-    const [page] = (await connection?.send({ db: LATEST_DB, level: 'strict' }, [step])) ?? [];
+    const [page] = (await connection?.send({ db: LWW_DB, level: 'strict' }, [step])) ?? [];
     connection?.close();
     if (page?.outcome === 'applied') {
       for (const key of page.values.slice(1)) if (!isCollectionKey(key)) keys.add(key);
@@ -36,12 +40,14 @@ export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimR
 }
 
 /** Parses a SCAN reply into an answer whose values are the next cursor followed by the keys. */
-function parsePage(reply: Reply): Answer | undefined {
-  const values = isList(reply) ? textsOf(reply.flatMap((item) => (isList(item) ? item : [item]))) : undefined;
+function parsePage(reply: Reply): RequestResult | undefined {
+  const values = isArrayReply(reply)
+    ? bulkStringsOf(reply.flatMap((item) => (isArrayReply(item) ? item : [item])))
+    : undefined;
   return values && { outcome: 'applied', values };
 }
 
-export interface Scan extends Span {
+export interface ScanResult extends CallInterval {
   readonly keys: ReadonlySet<string>;
 }
 
@@ -49,16 +55,19 @@ export interface Scan extends Span {
  * Checks the result of a database scan, and returns the violations. The scan must return every key that had a value for
  * the scan's whole duration, and no key that was absent for the whole duration.
  */
-export function judgeScan(scan: Scan, calls: readonly Call[]): readonly string[] {
+export function checkScan(scan: ScanResult, calls: readonly CompletedCall[]): readonly string[] {
   const writes = calls.filter(
-    (call) =>
-      call.db === LATEST_DB && call.kind !== 'read' && call.answer.outcome !== 'rejected' && !precedes(scan, call),
+    (call) => call.db === LWW_DB && call.kind !== 'read' && call.answer.outcome !== 'rejected' && !precedes(scan, call),
   );
   return [...new Set([...scan.keys, ...writes.map(({ key }) => key)])].flatMap((key) => {
     const own = writes.filter((write) => write.key === key || write.twin === key);
-    const settled = own.filter((write) => isStrong(write) && write.context === undefined && precedes(write, scan));
-    const current = own.filter((write) => !isStrong(write) || !settled.some((later) => precedes(write, later)));
-    const sets = ({ kind, value }: Call): boolean => kind === 'increment' || value !== undefined;
+    const settled = own.filter(
+      (write) => wasServedByLeader(write) && write.context === undefined && precedes(write, scan),
+    );
+    const current = own.filter(
+      (write) => !wasServedByLeader(write) || !settled.some((later) => precedes(write, later)),
+    );
+    const sets = ({ kind, value }: CompletedCall): boolean => kind === 'increment' || value !== undefined;
     const what = `the scan from ${scan.invoked.atMs.toFixed(1)} ms`;
     if (scan.keys.has(key)) return current.some(sets) ? [] : [`${what} returns ${key}, which had no value`];
     const stays = settled.length > 0 && current.every((write) => sets(write) && write.expiresAtMs === undefined);

@@ -3,19 +3,19 @@
  * matches the expectations, and any violated guarantee.
  */
 import { groupBy } from '@torc/base/group-by';
-import type { Level } from '@torc/base/level';
-import { LAST_READER, type Call } from './calls.ts';
+import type { Level } from '@torc/base/consistency-level';
+import { FINAL_READ_CLIENT, type CompletedCall } from './call-log.ts';
 import { ClusterRun } from './cluster-run.ts';
-import { dcLoss } from './scenarios/dc-loss.ts';
+import { DC_LOSS_SCENARIO } from './scenarios/dc-loss.ts';
 import type { Expectation, Scenario } from './scenarios/scenario.ts';
 
-export const SCENARIOS: readonly Scenario[] = [dcLoss];
+export const SCENARIOS: readonly Scenario[] = [DC_LOSS_SCENARIO];
 
 /**
  * Counts of request outcomes for one combination of scenario phase, client data centre, request kind and consistency
  * level.
  */
-export interface ScenarioRow {
+export interface ScenarioOutcomeCounts {
   readonly phase: string;
   readonly dc: string;
   readonly kind: 'read' | 'write';
@@ -28,7 +28,7 @@ export interface ScenarioRow {
 }
 
 export interface ScenarioResult {
-  readonly rows: readonly ScenarioRow[];
+  readonly rows: readonly ScenarioOutcomeCounts[];
   /** Unmet expectations and violated guarantees. */
   readonly violations: readonly string[];
   readonly hash: string;
@@ -41,13 +41,17 @@ export async function runScenario(scenario: Scenario, print?: (line: string) => 
   return { rows, violations: [...violations, ...scenario.expects.flatMap((expected) => judge(expected, rows))], hash };
 }
 
-function rowsOf({ plan, phases }: Scenario, asked: readonly Call[], beganMs: number): readonly ScenarioRow[] {
+function rowsOf(
+  { plan, phases }: Scenario,
+  asked: readonly CompletedCall[],
+  beganMs: number,
+): readonly ScenarioOutcomeCounts[] {
   const dcs = new Map(plan.workload.clients.map(({ name, dc }) => [name, dc ?? 'any']));
   const placed = asked.flatMap((row) => {
     const atMs = row.invoked.atMs - beganMs;
     const phase = phases.find(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs);
-    const kind: ScenarioRow['kind'] = row.kind === 'read' ? 'read' : 'write';
-    return phase === undefined || row.client === LAST_READER
+    const kind: ScenarioOutcomeCounts['kind'] = row.kind === 'read' ? 'read' : 'write';
+    return phase === undefined || row.client === FINAL_READ_CLIENT
       ? []
       : [{ ...row, kind, phase: phase.name, dc: dcs.get(row.client) ?? 'any' }];
   });
@@ -61,12 +65,12 @@ function rowsOf({ plan, phases }: Scenario, asked: readonly Call[], beganMs: num
   });
 }
 
-function judge(expected: Expectation, rows: readonly ScenarioRow[]): readonly string[] {
-  const { phase, dc, kind, level, leastApplied = 0, mostApplied = 1 } = expected;
+function judge(expected: Expectation, rows: readonly ScenarioOutcomeCounts[]): readonly string[] {
+  const { phase, dc, kind, level, minApplied = 0, maxApplied = 1 } = expected;
   const row = rows.find((one) => one.phase === phase && one.dc === dc && one.kind === kind && one.level === level);
   const share = row === undefined ? 0 : row.applied / row.asked;
-  if (share >= leastApplied && share <= mostApplied) return [];
-  const wanted = leastApplied > 0 ? `at least ${leastApplied}` : `at most ${mostApplied}`;
+  if (share >= minApplied && share <= maxApplied) return [];
+  const wanted = minApplied > 0 ? `at least ${minApplied}` : `at most ${maxApplied}`;
   const was = row === undefined ? 'no request was sent' : `${row.applied} of ${row.asked} succeeded`;
   return [`${phase} the loss, ${kind}s of ${dc} at ${String(level)}: expected a success rate of ${wanted}, but ${was}`];
 }

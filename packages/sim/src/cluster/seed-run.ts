@@ -4,7 +4,7 @@
  * is also reported as a violation, so that it does not abort a batch of thousands of seeds.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { isLatest } from './buckets.ts';
+import { isLastWriteWinsKey } from './buckets.ts';
 import { ClusterRun, type ClusterRunResult } from './cluster-run.ts';
 import type { ClusterPlan } from './plan.ts';
 
@@ -16,7 +16,7 @@ const MIN_PARTITIONS = 8;
 const MIN_OPERATIONS = 2000;
 const MIN_FAULTS = 10;
 
-export interface SeedRun extends Omit<ClusterRunResult, 'contended' | 'faults' | 'reached'> {
+export interface SeedResult extends Omit<ClusterRunResult, 'contended' | 'faults' | 'reached'> {
   readonly seed: number;
   /** The reasons why this run had too little activity to be a meaningful test; empty if it had enough. */
   readonly lacks: readonly string[];
@@ -33,33 +33,33 @@ export interface SeedRunOptions {
   readonly run?: (plan: ClusterPlan) => Promise<ClusterRunResult>;
 }
 
-export function runsTwice(seed: number): boolean {
+export function isDeterminismCheckSeed(seed: number): boolean {
   return seed % TWICE_EVERY === 0;
 }
 
-export async function runSeed(plan: ClusterPlan, options: SeedRunOptions = {}): Promise<SeedRun> {
+export async function runSeed(plan: ClusterPlan, options: SeedRunOptions = {}): Promise<SeedResult> {
   const { planted = [], print } = options;
   const run =
     options.run ??
     ((given: ClusterPlan) => new ClusterRun({ plan: given, planted, ...(print === undefined ? {} : { print }) }).run());
   try {
     const result = await run(plan);
-    const isTwice = runsTwice(plan.seed);
+    const isTwice = isDeterminismCheckSeed(plan.seed);
     const again = isTwice ? await (options.run?.(plan) ?? new ClusterRun({ plan, planted }).run()) : result;
     return summarize(plan.seed, result, isTwice, again.hash);
   } catch (error) {
-    return brokenRun(plan, error);
+    return resultForException(plan, error);
   }
 }
 
-function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, again: string): SeedRun {
+function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, again: string): SeedResult {
   const { violations, contended, hash } = result;
   const differs = again === hash ? [] : [`two runs of this seed differ: hash ${hash}, then ${again}`];
   return {
     ...result,
     seed,
     violations: [...violations, ...differs],
-    lacks: lacksOf(result),
+    lacks: unmetActivityMinimums(result),
     isTwice,
     contended: contended.length,
     faults: Object.fromEntries(result.faults),
@@ -68,7 +68,7 @@ function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, aga
 }
 
 /** Builds the result for a simulation run that threw an exception. The exception is reported as a violation. */
-export function brokenRun({ seed, shape }: ClusterPlan, error: unknown): SeedRun {
+export function resultForException({ seed, shape }: ClusterPlan, error: unknown): SeedResult {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return {
     seed,
@@ -93,7 +93,7 @@ export function brokenRun({ seed, shape }: ClusterPlan, error: unknown): SeedRun
  * Lists the reasons why a run had too little activity to be a meaningful test. They are reported, but are not
  * violations.
  */
-export function lacksOf(result: ClusterRunResult): readonly string[] {
+export function unmetActivityMinimums(result: ClusterRunResult): readonly string[] {
   const { nodes, partitions, contended, operations, faults, reached } = result;
   const asked = operations.reads + operations.writes;
   const struck = [...faults.values()].reduce((sum, count) => sum + count, 0);
@@ -101,8 +101,8 @@ export function lacksOf(result: ClusterRunResult): readonly string[] {
   return [
     ...atLeast(MIN_NODES, nodes, 'nodes'),
     ...atLeast(MIN_PARTITIONS, partitions, 'partitions'),
-    ...atLeast(1, contended.filter(isLatest).length, 'contended keys in latest buckets'),
-    ...atLeast(1, contended.filter((key) => !isLatest(key)).length, 'contended keys in siblings buckets'),
+    ...atLeast(1, contended.filter(isLastWriteWinsKey).length, 'contended keys in latest buckets'),
+    ...atLeast(1, contended.filter((key) => !isLastWriteWinsKey(key)).length, 'contended keys in siblings buckets'),
     ...atLeast(MIN_OPERATIONS, asked, 'operations'),
     ...atLeast(MIN_FAULTS, struck, 'faults'),
     ...atLeast(1, branches.filter((branch) => branch === 'memtable-flushed').length, 'flushes'),

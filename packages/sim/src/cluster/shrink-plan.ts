@@ -7,7 +7,7 @@ import type { Fault } from './fault-plan.ts';
 import type { ClientPlan, ClusterPlan, WorkloadPlan } from './plan.ts';
 import { shrinkList, shrinkNumber, type ShrinkBudget } from './shrink.ts';
 
-export interface Shrunk {
+export interface ShrinkResult {
   readonly plan: ClusterPlan;
   readonly violations: readonly string[];
   readonly runs: number;
@@ -16,7 +16,7 @@ export interface Shrunk {
 export interface ShrinkOptions {
   /** Runs the plan and returns its violations. */
   run(plan: ClusterPlan): Promise<readonly string[]>;
-  readonly mostRuns: number;
+  readonly maxRuns: number;
   /** Called with each smaller plan that still fails. */
   readonly progress?: (plan: ClusterPlan, runs: number) => void;
 }
@@ -25,7 +25,7 @@ export interface ShrinkOptions {
  * Shrinks a failing simulation plan to a smaller one that still fails. Returns `undefined` if the given plan does not
  * fail.
  */
-export async function shrinkPlan(plan: ClusterPlan, options: ShrinkOptions): Promise<Shrunk | undefined> {
+export async function shrinkPlan(plan: ClusterPlan, options: ShrinkOptions): Promise<ShrinkResult | undefined> {
   const violations = await options.run(plan);
   if (violations.length === 0) return undefined;
   return new PlanShrinker(plan, violations, options).run();
@@ -35,7 +35,7 @@ export async function shrinkPlan(plan: ClusterPlan, options: ShrinkOptions): Pro
  * Reduces a violation message to a signature by which similar violations can be matched. The signature is the message's
  * first line, with lists and all words that contain digits masked.
  */
-export function kindOfViolation(violation: string): string {
+export function violationSignature(violation: string): string {
   const [line = ''] = violation.split('\n');
   return line.replaceAll(/\[[^\]]*\]/g, '[]').replaceAll(/\S*\d\S*/g, '#');
 }
@@ -52,11 +52,11 @@ class PlanShrinker {
     this.#options = options;
     this.#plan = plan;
     this.#violations = violations;
-    this.#kinds = new Set(violations.map(kindOfViolation));
-    this.#budget = { left: options.mostRuns };
+    this.#kinds = new Set(violations.map(violationSignature));
+    this.#budget = { left: options.maxRuns };
   }
 
-  async run(): Promise<Shrunk> {
+  async run(): Promise<ShrinkResult> {
     for (let before = ''; before !== JSON.stringify(this.#plan) && this.#budget.left > 0; ) {
       before = JSON.stringify(this.#plan);
       await this.#fewerCollections();
@@ -65,19 +65,19 @@ class PlanShrinker {
       await this.#fewerClients();
       await this.#fewerNodes();
       await this.#fewerKeys();
-      await this.#noRests();
+      await this.#removeIdlePeriods();
       await this.#shorterFaults();
     }
-    const runs = this.#options.mostRuns - this.#budget.left;
+    const runs = this.#options.maxRuns - this.#budget.left;
     return { plan: this.#plan, violations: this.#violations, runs };
   }
 
   async #fails(plan: ClusterPlan): Promise<boolean> {
     const violations = await this.#options.run(plan);
-    if (!violations.some((violation) => this.#kinds.has(kindOfViolation(violation)))) return false;
+    if (!violations.some((violation) => this.#kinds.has(violationSignature(violation)))) return false;
     this.#plan = plan;
     this.#violations = violations;
-    this.#options.progress?.(plan, this.#options.mostRuns - this.#budget.left);
+    this.#options.progress?.(plan, this.#options.maxRuns - this.#budget.left);
     return true;
   }
 
@@ -101,8 +101,8 @@ class PlanShrinker {
 
   async #fewerOperations(): Promise<void> {
     const plan = this.#plan;
-    const most = Math.max(...plan.workload.clients.map(({ operations }) => operations));
-    await shrinkNumber(most, 1, (count) => this.#fails(withOperations(plan, count)), this.#budget);
+    const maxOperations = Math.max(...plan.workload.clients.map(({ operations }) => operations));
+    await shrinkNumber(maxOperations, 1, (count) => this.#fails(withOperations(plan, count)), this.#budget);
   }
 
   async #fewerFaults(): Promise<void> {
@@ -130,7 +130,7 @@ class PlanShrinker {
     await shrinkNumber(plan.workload.keys, 1, (keys) => this.#fails(withWorkload(plan, { keys })), this.#budget);
   }
 
-  async #noRests(): Promise<void> {
+  async #removeIdlePeriods(): Promise<void> {
     const { workload } = this.#plan;
     if (workload.pace.burst === 0) return;
     await this.#try(withWorkload(this.#plan, { pace: { ...workload.pace, burst: 0, everyMs: 0 } }));
@@ -149,8 +149,11 @@ class PlanShrinker {
 
 const SHORT_MS = 200;
 
-function withOperations(plan: ClusterPlan, most: number): ClusterPlan {
-  const clients = plan.workload.clients.map((client) => ({ ...client, operations: Math.min(client.operations, most) }));
+function withOperations(plan: ClusterPlan, maxOperations: number): ClusterPlan {
+  const clients = plan.workload.clients.map((client) => ({
+    ...client,
+    operations: Math.min(client.operations, maxOperations),
+  }));
   return withWorkload(plan, { clients });
 }
 

@@ -30,14 +30,14 @@ export async function shrinkList<T>(
   return kept;
 }
 
-/** Binary search for the smallest integer from `least` to `most` that still fails. `most` must fail. */
+/** Binary search for the smallest integer from `min` to `max` that still fails. `max` must fail. */
 export async function shrinkNumber(
-  most: number,
-  least: number,
+  max: number,
+  min: number,
   fails: (value: number) => Promise<boolean>,
   budget: ShrinkBudget,
 ): Promise<number> {
-  let [good, bad] = [least - 1, most];
+  let [good, bad] = [min - 1, max];
   while (bad - good > 1 && budget.left > 0) {
     const middle = good + Math.floor((bad - good) / 2);
     budget.left -= 1;

@@ -13,15 +13,23 @@ import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
 import type { TimerSlack } from '../timer-slack.ts';
-import { SimSocket, TIMEOUT_MS, type MemberServer } from './member-server.ts';
-import { answerOf, mayBeWeak, setupOf, stepsOf, type Answer, type SimRequest, type Step } from './requests.ts';
+import { SimSocket, COMMAND_TIMEOUT_MS, type MemberServer } from './member-server.ts';
+import {
+  interpretReply,
+  mayRunLeaderless,
+  setupCommandsFor,
+  commandsFor,
+  type RequestResult,
+  type SimRequest,
+  type RespCommand,
+} from './requests.ts';
 
 /** If a node has died, its client stops waiting for a reply this long after the command's deadline. */
-export const PATIENCE_MS = 500;
+export const REPLY_GRACE_MS = 500;
 /** A reply from a running node is considered lost after this long, which exceeds any simulated pause or disk delay. */
 const OVERDUE_MS = 20_000;
 
-const SILENT: Answer = { outcome: 'silent', values: [] };
+const SILENT: RequestResult = { outcome: 'silent', values: [] };
 
 export interface ConnectionOptions {
   /** The server to connect to, or undefined if its node is down. */
@@ -30,7 +38,7 @@ export interface ConnectionOptions {
   readonly clock: SimClock;
   readonly slack: TimerSlack | undefined;
   readonly probe: Probe;
-  accuse(what: string): void;
+  reportViolation(what: string): void;
 }
 
 export class SimConnection {
@@ -38,11 +46,11 @@ export class SimConnection {
   readonly #socket: SimSocket;
   readonly #decoder = new ReplyDecoder();
   /** Commands without a reply, oldest first. */
-  readonly #pending: { readonly step: Step; readonly resolve: (answer: Answer) => void }[] = [];
+  readonly #pending: { readonly step: RespCommand; readonly resolve: (answer: RequestResult) => void }[] = [];
   readonly #unsent: Uint8Array[] = [];
   /** The last commands sent on this connection to select the database and the consistency level. */
   readonly #setup: string[] = [];
-  #timeoutMs = TIMEOUT_MS;
+  #timeoutMs = COMMAND_TIMEOUT_MS;
   #timer: Timer | undefined;
 
   constructor(options: ConnectionOptions) {
@@ -56,8 +64,8 @@ export class SimConnection {
     return !this.#socket.destroyed;
   }
 
-  async ask(request: SimRequest, timeoutMs: number = TIMEOUT_MS): Promise<Answer> {
-    const steps = stepsOf(request);
+  async ask(request: SimRequest, timeoutMs: number = COMMAND_TIMEOUT_MS): Promise<RequestResult> {
+    const steps = commandsFor(request);
     const answers = await this.send(request, steps, timeoutMs);
     const failedWatch = request.form === 'watch' ? answers.find(({ outcome }) => outcome !== 'applied') : undefined;
     // If WATCH or its read failed, close the connection. Otherwise a later transaction on it could inherit the watched
@@ -65,7 +73,7 @@ export class SimConnection {
     if (failedWatch !== undefined) this.close();
     const answer = failedWatch ?? answers.at(-1) ?? SILENT;
     if (steps.at(-1)?.args[0] === 'EXEC') this.#options.probe.reached(`exec: ${answer.code ?? answer.outcome}`);
-    return answer.outcome !== 'applied' || mayBeWeak(request) ? answer : { isWeak: false, ...answer };
+    return answer.outcome !== 'applied' || mayRunLeaderless(request) ? answer : { isLeaderless: false, ...answer };
   }
 
   /**
@@ -74,11 +82,11 @@ export class SimConnection {
    */
   send(
     where: Pick<SimRequest, 'db' | 'level'>,
-    steps: readonly Step[],
-    timeoutMs: number = TIMEOUT_MS,
-  ): Promise<Answer[]> {
+    steps: readonly RespCommand[],
+    timeoutMs: number = COMMAND_TIMEOUT_MS,
+  ): Promise<RequestResult[]> {
     this.#timeoutMs = timeoutMs;
-    for (const [at, step] of setupOf(where).entries()) {
+    for (const [at, step] of setupCommandsFor(where).entries()) {
       // Send SELECT or TORC.LEVEL if the connection's database or consistency level has to change. Ignore the reply,
       // because these commands take effect even if a failover turns their reply into an error.
       if (this.#setup[at] !== step.args.join()) void this.#send(step);
@@ -94,7 +102,7 @@ export class SimConnection {
     for (const { resolve } of this.#pending.splice(0)) resolve(SILENT);
   }
 
-  #send(step: Step): Promise<Answer> {
+  #send(step: RespCommand): Promise<RequestResult> {
     const { clock, server } = this.#options;
     if (this.#unsent.push(commandBytes(step.args)) === 1)
       clock.setTimer(0, () => server?.deliver(this.#socket, Buffer.concat(this.#unsent.splice(0)), this.#timeoutMs));
@@ -106,7 +114,7 @@ export class SimConnection {
     this.#decoder.push(bytes);
     for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) {
       const step = this.#pending[0]?.step;
-      const answer = step && answerOf(step, reply);
+      const answer = step && interpretReply(step, reply);
       if (answer === undefined) return this.#fail(`got the reply ${inspect(reply)}`);
       this.#pending.shift()?.resolve(answer);
     }
@@ -116,7 +124,7 @@ export class SimConnection {
 
   #awaitReply(waitedMs = 0): void {
     const { clock } = this.#options;
-    const waitMs = this.#timeoutMs + PATIENCE_MS;
+    const waitMs = this.#timeoutMs + REPLY_GRACE_MS;
     this.#timer = clock.scheduler.at(clock.monotonicMs() + waitMs, () => {
       if (!this.isOpen) this.close();
       else if (waitedMs < OVERDUE_MS) this.#awaitReply(waitedMs + waitMs);
@@ -126,7 +134,7 @@ export class SimConnection {
 
   #fail(what: string): void {
     const command = this.#pending[0]?.step.args.join(' ') ?? 'no command';
-    this.#options.accuse(`replies do not match commands: [${command}] ${what}`);
+    this.#options.reportViolation(`replies do not match commands: [${command}] ${what}`);
     this.close();
   }
 }

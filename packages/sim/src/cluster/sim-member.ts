@@ -5,7 +5,7 @@
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
 import { compose } from '@torc/node/compose';
@@ -18,14 +18,14 @@ import type { LossMode } from '../disk/loss.ts';
 import type { SimNetwork } from '../network/network.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
-import { enginePorts } from '../runs/engine-setting.ts';
+import { createEnginePorts } from '../runs/engine-setup.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { TimerSlack } from '../timer-slack.ts';
 import type { BucketKey } from './buckets.ts';
-import { MemberServer, TIMEOUT_MS } from './member-server.ts';
+import { MemberServer, COMMAND_TIMEOUT_MS } from './member-server.ts';
 import { RawConnection } from './raw-connection.ts';
-import type { Answer, SimRequest } from './requests.ts';
-import { PATIENCE_MS, SimConnection } from './sim-connection.ts';
+import type { RequestResult, SimRequest } from './requests.ts';
+import { REPLY_GRACE_MS, SimConnection } from './sim-connection.ts';
 
 const WALL_START_MS = 1_800_000_000_000;
 /**
@@ -59,7 +59,7 @@ export interface SimMemberOptions {
   readonly spareAfterMs: Membership['spareAfterMs'];
   readonly partitionsPerMember: number;
   adopted(topology: Topology): void;
-  accuse(what: string): void;
+  reportViolation(what: string): void;
   note(text: () => string): void;
 }
 
@@ -83,14 +83,14 @@ export class SimMember {
   #disk: SimDisk;
   #member: Member | undefined;
   #server: MemberServer | undefined;
-  #lives = 0;
+  #incarnation = 0;
   #isStarting = false;
-  #isRotten = false;
+  #isCorrupted = false;
   #stopping: Promise<void> = Promise.resolve();
   /** Whether the current crash is a power failure, which leaves the host unresponsive until it restarts. */
   #losesPower = false;
   /** True while the member is deliberately stopped. */
-  #isHeld = false;
+  #isKeptStopped = false;
   #isRetired = false;
 
   constructor(options: SimMemberOptions) {
@@ -123,18 +123,25 @@ export class SimMember {
     return this.#clock;
   }
 
-  hasCopy({ db, key }: BucketKey): boolean {
+  hasReplica({ db, key }: BucketKey): boolean {
     const member = this.#member;
     return (
-      member?.leaders.hasCopy(member.router.partitionAt(db, positionOf(asciiBytes(key), 0, key.length)) as number) ===
-      true
+      member?.leaders.hasCompleteReplica(
+        member.router.partitionAt(db, ringPositionOf(asciiBytes(key), 0, key.length)) as number,
+      ) === true
     );
   }
 
   connect(): SimConnection {
     const { probe, slack } = this.#options;
-    const accuse = (what: string): void => this.#options.accuse(`at ${this.id}, ${what}`);
-    return new SimConnection({ server: this.#member && this.#server, clock: this.#clock, slack, probe, accuse });
+    const reportViolation = (what: string): void => this.#options.reportViolation(`at ${this.id}, ${what}`);
+    return new SimConnection({
+      server: this.#member && this.#server,
+      clock: this.#clock,
+      slack,
+      probe,
+      reportViolation,
+    });
   }
 
   connectRaw(): RawConnection {
@@ -142,16 +149,16 @@ export class SimMember {
   }
 
   /** Opens a new connection to this node, sends one request, and then closes the connection. */
-  ask(request: SimRequest, timeoutMs?: number): Promise<Answer> {
+  ask(request: SimRequest, timeoutMs?: number): Promise<RequestResult> {
     const connection = this.connect();
     return connection.ask(request, timeoutMs).finally(() => connection.close());
   }
 
   /** Runs `work` on this node's event loop, so it waits while the node is blocked. Resolves to undefined on timeout. */
-  serve<T>(work: (deadlineMs: number) => Promise<T>, timeoutMs: number = TIMEOUT_MS): Promise<T | undefined> {
+  serve<T>(work: (deadlineMs: number) => Promise<T>, timeoutMs: number = COMMAND_TIMEOUT_MS): Promise<T | undefined> {
     const [clock, { scheduler, slack }] = [this.#clock, this.#options];
     const answered = new Promise<T | undefined>((resolve, reject) => {
-      scheduler.at(clock.monotonicMs() + timeoutMs + PATIENCE_MS, () => resolve(undefined));
+      scheduler.at(clock.monotonicMs() + timeoutMs + REPLY_GRACE_MS, () => resolve(undefined));
       clock.setTimer(0, () => {
         if (this.#member === undefined) return;
         work(clock.monotonicMs() + timeoutMs).then(resolve, (error: unknown) => {
@@ -170,21 +177,21 @@ export class SimMember {
     await this.#stopping;
     if (this.#member !== undefined || this.#isStarting || this.#isRetired) return;
     this.#isStarting = true;
-    this.#isHeld = false;
-    this.#lives += 1;
+    this.#isKeptStopped = false;
+    this.#incarnation += 1;
     const { host, network, random, probe, options, topology, hintPolicy, spareAfterMs, partitionsPerMember } =
       this.#options;
-    const life = this.#lives;
+    const incarnation = this.#incarnation;
     const disk = this.#disk;
     const clock = this.#clock;
-    disk.onCrash(() => this.#died(life));
+    disk.onCrash(() => this.#died(incarnation));
     disk.faults.set({ shortWrites: 0.1 });
-    const ports = enginePorts({ clock, disk, random: random.fork(`life ${life}`), probe });
+    const ports = createEnginePorts({ clock, disk, random: random.fork(`life ${incarnation}`), probe });
     const transport: Membership['transport'] = (identity) => {
       const features = identity.features.filter((feature) => !this.lacks.includes(feature));
       return network.open({ host, clock, identity: { ...identity, features } });
     };
-    this.#options.note(() => `${this.id} starts, life ${life}`);
+    this.#options.note(() => `${this.id} starts, life ${incarnation}`);
     try {
       let server: MemberServer | undefined;
       const events: NodeListener = {
@@ -207,23 +214,20 @@ export class SimMember {
         drainMs: DRAIN_MS,
         transport,
       };
-      const composed = compose(
-        ports,
-        events,
-        { ...options, engine: { ...options.engine, ...this.engineOptions } },
-        membership,
-      );
+      const engine = { ...options.engine, ...this.engineOptions };
+      const composed = compose(ports, events, { ...options, engine }, membership);
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
-      server = new MemberServer(member, clock, random.fork(`server ${life}`));
+      server = new MemberServer(member, clock, random.fork(`server ${incarnation}`));
       member.begin(server.resp.runner);
-      if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#server] = [member, server];
+      if (incarnation === this.#incarnation && disk.crashed === undefined)
+        [this.#member, this.#server] = [member, server];
     } catch (error) {
-      this.#explain(error);
+      this.#handleStartError(error);
     } finally {
-      if (life === this.#lives) this.#isStarting = false;
+      if (incarnation === this.#incarnation) this.#isStarting = false;
     }
   }
 
@@ -233,7 +237,7 @@ export class SimMember {
     this.#losesPower = how !== 'process';
     this.#disk.crash('killed by a fault');
     this.#losesPower = false;
-    this.#next(how);
+    this.#prepareRestart(how);
   }
 
   /** Requests a clean shutdown. The node is down afterwards even if the shutdown fails. */
@@ -251,7 +255,7 @@ export class SimMember {
   async #stop(): Promise<void> {
     const member = this.#member;
     const disk = this.#disk;
-    this.#isHeld = true;
+    this.#isKeptStopped = true;
     if (member === undefined) return;
     this.#options.note(() => `${this.id} is asked to stop`);
     this.#member = undefined;
@@ -263,13 +267,13 @@ export class SimMember {
     });
     if (disk.crashed === undefined) {
       disk.crash('stopped');
-      this.#next('dropped');
+      this.#prepareRestart('dropped');
     }
   }
 
   /** Returns a copy of the disk's current contents. */
   copyDisk(): DiskImage {
-    return this.#disk.snapshot('kept', `copy ${this.#lives}`);
+    return this.#disk.snapshot('kept', `copy ${this.#incarnation}`);
   }
 
   /** Crashes the node. It next starts from the given old disk image. */
@@ -283,13 +287,13 @@ export class SimMember {
   }
 
   /** Flips one bit in a random table. Returns false if the node has no tables. */
-  rot(random: SimRandom): boolean {
+  corruptTable(random: SimRandom): boolean {
     const tables = this.#disk.inspect().filter(({ path }) => /^table-\d+$/.test(path));
     if (tables.length === 0) return false;
     const { path, sizeBytes } = random.pick(tables);
     this.#options.note(() => `${this.id}: a bit of ${path} goes wrong`);
     this.#disk.flipBit(path, random.below(sizeBytes), random.below(8));
-    this.#isRotten = true;
+    this.#isCorrupted = true;
     this.lostAtMs = Number.POSITIVE_INFINITY;
     return true;
   }
@@ -297,9 +301,9 @@ export class SimMember {
   #replaceDisk(how: string, image?: DiskImage): void {
     this.#options.note(() => `${this.id} dies: ${how}`);
     this.#disk.crash('killed by a fault');
-    this.#next('process');
+    this.#prepareRestart('process');
     this.lostAtMs = Math.max(this.lostAtMs, this.#options.scheduler.nowMs());
-    const random = this.#options.random.fork(`disk after ${this.#lives}`);
+    const random = this.#options.random.fork(`disk after ${this.#incarnation}`);
     this.#disk = new SimDisk({ clock: this.#clock, random }, image === undefined ? {} : { image });
   }
 
@@ -308,24 +312,24 @@ export class SimMember {
    * nothing if the simulation is deliberately keeping the node stopped.
    */
   revive(how: 'process' | LossMode): void {
-    if (this.#disk.crashed !== undefined && !this.#isHeld) this.#next(how);
+    if (this.#disk.crashed !== undefined && !this.#isKeptStopped) this.#prepareRestart(how);
   }
 
-  #next(how: 'process' | LossMode): void {
-    const label = String(this.#lives);
+  #prepareRestart(how: 'process' | LossMode): void {
+    const label = String(this.#incarnation);
     const offsetMs = this.#clock.wallMs() - WALL_START_MS - this.#options.scheduler.nowMs();
     const clock = this.#freshClock(offsetMs);
     this.#disk =
       how === 'process' ? this.#disk.restartProcess({ label, clock }) : this.#disk.restart(how, { label, clock });
     this.#clock = clock;
-    this.#isHeld = false;
+    this.#isKeptStopped = false;
   }
 
-  #died(life: number): void {
+  #died(incarnation: number): void {
     this.#clock.kill();
     if (this.#losesPower) this.#options.network.powerOff(this.host);
     else this.#options.network.kill(this.id);
-    if (life !== this.#lives) return;
+    if (incarnation !== this.#incarnation) return;
     this.#server?.resp.stopped();
     this.#member = undefined;
     this.#isStarting = false;
@@ -341,9 +345,9 @@ export class SimMember {
     });
   }
 
-  #explain(error: unknown): void {
+  #handleStartError(error: unknown): void {
     if (error instanceof Crash) return;
-    if (error instanceof DamageError && this.#isRotten) {
+    if (error instanceof DamageError && this.#isCorrupted) {
       this.#options.note(() => `${this.id} does not open: ${error.message}`);
       // An injected bit flip prevents the node from starting. Replace its disk with an empty one, as an operator would.
       this.loseDisk();
@@ -352,7 +356,7 @@ export class SimMember {
       return;
     }
     if (error instanceof DamageError)
-      this.#options.accuse(`${this.id} could not open its data directory after a crash: ${error.message}`);
+      this.#options.reportViolation(`${this.id} could not open its data directory after a crash: ${error.message}`);
     else if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
     this.#disk.crash('its start failed');
   }

@@ -7,13 +7,13 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { REPLICATED } from '@torc/storage/commit-log/sync-pace';
+import { REPLICATED_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
-import { CALM_NETWORK, drawLatencyMs } from '../network/settings.ts';
+import { RELIABLE_NETWORK, sampleLatencyMs } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { ClusterWorld } from './cluster-world.ts';
-import { stepsOf } from './requests.ts';
+import { commandsFor } from './requests.ts';
 import type { SimMember } from './sim-member.ts';
 
 export interface WriteLoad {
@@ -69,12 +69,12 @@ export async function measureWriteCost(topology: Topology, load: WriteLoad, seed
 
 async function startRing(topology: Topology, random: SimRandom): Promise<ClusterWorld> {
   const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0 });
-  const world = new ClusterWorld({ random, probe, topology, accuse: (what) => assert(false, what) });
+  const world = new ClusterWorld({ random, probe, topology, reportViolation: (what) => assert(false, what) });
   for (const member of world.members) member.engineOptions = ENGINE;
   await world.start();
   for (const member of world.members) {
     member.disk.faults.set({ shortWrites: 0, nowMs: DISK_MS, laterMs: [DISK_MS, DISK_MS] });
-    member.running.node.engine.log.pace.limits = REPLICATED;
+    member.running.node.engine.log.pace.limits = REPLICATED_SYNC_LIMITS;
   }
   return world;
 }
@@ -105,11 +105,11 @@ class Clients {
 
   async #send(leader: SimMember, keys: readonly string[], pipeline: number): Promise<never> {
     const connection = leader.connect();
-    const oneWayMs = (): number => drawLatencyMs(CALM_NETWORK.distances.rack, this.#random);
+    const oneWayMs = (): number => sampleLatencyMs(RELIABLE_NETWORK.distances.rack, this.#random);
     for (;;) {
       await this.#world.sleep(oneWayMs() + oneWayMs());
       const steps = Array.from({ length: pipeline }, () =>
-        stepsOf({ ...WHERE, kind: 'write', isPlain: true, key: this.#random.pick(keys), value: VALUE }),
+        commandsFor({ ...WHERE, kind: 'write', isPlain: true, key: this.#random.pick(keys), value: VALUE }),
       );
       for (const { outcome, code } of await connection.send(WHERE, steps.flat()))
         assert(outcome === 'applied', `a SET at ${leader.id} ended with ${code ?? outcome}`);

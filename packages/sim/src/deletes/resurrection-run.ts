@@ -6,26 +6,26 @@
  * 2. A write that the member accepted while it was away is not lost.
  * 3. The tombstone eventually becomes eligible for purging.
  */
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { LATEST_DB, recordAt, SIBLINGS_DB, textOf } from '../cluster/buckets.ts';
+import { LWW_DB, readLocalRecord, SIBLINGS_DB, bytesToText } from '../cluster/buckets.ts';
 import { ClusterWorld } from '../cluster/cluster-world.ts';
-import { compactAll, unhealed } from '../cluster/healed.ts';
-import { planTopology } from '../cluster/plan-topology.ts';
+import { compactAll, convergenceProblems } from '../cluster/convergence.ts';
+import { topologyOfPlan } from '../cluster/plan-topology.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import type { Answer, SimRequest } from '../cluster/requests.ts';
+import type { RequestResult, SimRequest } from '../cluster/requests.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
-export const RETURNS = [
+export const RESURRECTION_SCENARIOS = [
   'a hint that is older than the tombstone',
   'a hint on a member that was down',
   'a hint on an old copy of a disk',
   'a replica that missed the delete',
   'a hint that carries the value as a sibling',
 ] as const;
-export type Return = (typeof RETURNS)[number];
+export type ResurrectionScenario = (typeof RESURRECTION_SCENARIOS)[number];
 
 const KEY = 'doomed';
 const NEIGHBOURS = 30;
@@ -45,47 +45,47 @@ const HEALED_WITHIN_MS = 120_000;
 export class ResurrectionRun {
   readonly #violations: string[] = [];
   readonly #world: ClusterWorld;
-  readonly #how: Return;
+  readonly #scenario: ResurrectionScenario;
   readonly #db: number;
   readonly #away: SimMember;
   readonly #other: SimMember;
 
-  constructor(seed: number, how: Return, planted: readonly PlantedBug[] = []) {
+  constructor(seed: number, how: ResurrectionScenario, planted: readonly PlantedBug[] = []) {
     const random = new SimRandom(seed).fork('resurrection run');
     const members = [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
     this.#world = new ClusterWorld({
       random,
       probe: new SimProbe({ random: random.fork('probe'), cruelty: 0, planted }),
-      topology: planTopology({ members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] }),
+      topology: topologyOfPlan({ members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] }),
       hintPolicy: { tombstoneGraceMs: 0 },
-      accuse: (what) => this.#violations.push(what),
+      reportViolation: (what) => this.#violations.push(what),
     });
     const at = random.below(3);
     this.#away = this.#world.members[at] as SimMember;
     this.#other = this.#world.members[(at + 1) % 3] as SimMember;
-    this.#how = how;
-    this.#db = how.endsWith('sibling') || random.chance(0.5) ? SIBLINGS_DB : LATEST_DB;
+    this.#scenario = how;
+    this.#db = how.endsWith('sibling') || random.chance(0.5) ? SIBLINGS_DB : LWW_DB;
   }
 
   /** Returns the violations found. */
   async run(): Promise<readonly string[]> {
     await this.#world.start();
     await this.#world.pass(1000);
-    if (this.#how === 'a hint on an old copy of a disk') await this.#restoreOldDisk();
-    else if (this.#how === 'a hint that carries the value as a sibling') await this.#carrySibling();
+    if (this.#scenario === 'a hint on an old copy of a disk') await this.#restoreOldDisk();
+    else if (this.#scenario === 'a hint that carries the value as a sibling') await this.#carrySibling();
     else await this.#stayAway();
-    await this.#judge();
-    return this.#violations.map((what) => `${this.#how}: ${what}`);
+    await this.#check();
+    return this.#violations.map((what) => `${this.#scenario}: ${what}`);
   }
 
   async #stayAway(): Promise<void> {
     const [world, away] = [this.#world, this.#away];
-    const isHint = this.#how.startsWith('a hint');
+    const isHint = this.#scenario.startsWith('a hint');
     const committed = isHint ? undefined : await this.#writeDoomed('all');
     const cut = world.network.isolate([away.host]);
     const context = committed ?? (await this.#writeDoomed('one'));
     await this.#ask(away, { kind: 'write', key: 'kept', value: KEPT, level: 'one' });
-    if (this.#how.endsWith('down')) away.crash('process');
+    if (this.#scenario.endsWith('down')) away.crash('process');
     await this.#deleteAndWait(context);
     cut.heal();
     await world.settle(away.start());
@@ -109,10 +109,10 @@ export class ResurrectionRun {
     // 2. A restart makes the leaders forget the request ids that they have seen. The restored disk will deliver its
     //    write for hinted handoff a second time, and a leader that remembered the request id would ignore that write as
     //    a duplicate.
-    await this.#settleDown();
+    await this.#awaitConvergence();
     for (const member of world.members) member.crash('process');
     for (const member of world.members) await world.settle(member.start());
-    await this.#settleDown();
+    await this.#awaitConvergence();
     await this.#deleteAndWait(context);
     away.restoreDisk(image);
     await world.settle(away.start());
@@ -127,7 +127,7 @@ export class ResurrectionRun {
     const first = world.network.isolate([away.host]);
     const context = await this.#writeDoomed('one');
     first.heal();
-    await this.#settleDown();
+    await this.#awaitConvergence();
     const second = world.network.isolate([away.host]);
     await this.#deleteAndWait(context);
     await this.#ask(away, { kind: 'write', key: 'kept', value: KEPT, level: 'one' });
@@ -174,9 +174,9 @@ export class ResurrectionRun {
     await this.#ask(this.#other, { kind: 'write', key, level: 'strict' });
   }
 
-  async #judge(): Promise<void> {
+  async #check(): Promise<void> {
     const world = this.#world;
-    await this.#settleDown();
+    await this.#awaitConvergence();
     for (const member of world.members) {
       const doomed = await this.#ask(member, { kind: 'read', level: 'strict' });
       const kept = await this.#ask(member, { kind: 'read', key: 'kept', level: 'strict' });
@@ -193,22 +193,22 @@ export class ResurrectionRun {
 
   #remains(): string[] {
     return this.#world.members.flatMap(({ id, running }) => {
-      const siblings = recordAt(running.node, { db: this.#db, key: KEY })?.siblings ?? [];
-      if (siblings.some(({ value }) => textOf(value) === DOOMED)) return [`${id} holds the deleted value`];
-      const isKept = siblings.some(({ dot }) => dot.stamp >= running.horizon.forgetsBelow);
+      const siblings = readLocalRecord(running.node, { db: this.#db, key: KEY })?.siblings ?? [];
+      if (siblings.some(({ value }) => bytesToText(value) === DOOMED)) return [`${id} holds the deleted value`];
+      const isKept = siblings.some(({ dot }) => dot.stamp >= running.horizon.purgesBelow);
       return isKept ? [`the horizon of ${id} does not pass the tombstone`] : [];
     });
   }
 
-  async #settleDown(): Promise<void> {
+  async #awaitConvergence(): Promise<void> {
     for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += 1000) {
       await this.#world.pass(1000);
-      if (unhealed(this.#world, []).length === 0) return;
+      if (convergenceProblems(this.#world, []).length === 0) return;
     }
-    this.#violations.push(...unhealed(this.#world, []));
+    this.#violations.push(...convergenceProblems(this.#world, []));
   }
 
-  async #ask(at: SimMember, request: Partial<SimRequest> & Pick<SimRequest, 'kind' | 'level'>): Promise<Answer> {
+  async #ask(at: SimMember, request: Partial<SimRequest> & Pick<SimRequest, 'kind' | 'level'>): Promise<RequestResult> {
     const answer = await this.#world.settle(at.ask({ db: this.#db, key: KEY, isPlain: true, ...request }));
     if (answer.outcome !== 'applied')
       this.#violations.push(`a ${request.kind} at ${at.id} ended with outcome ${answer.outcome}`);

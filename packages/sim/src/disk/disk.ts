@@ -18,11 +18,11 @@ import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import type { SimRandom } from '../random.ts';
-import { type FaultRates, Faults, type SyncFailure } from './faults.ts';
+import { type FaultRates, DiskFaultInjector, type SyncFailure } from './faults.ts';
 import { SimDiskFile } from './file.ts';
 import type { Inode } from './inode.ts';
 import { type FileState, flipBit, inspectVolume, volumeDigest } from './inspect.ts';
-import { type LossMode, survive } from './loss.ts';
+import { type LossMode, volumeAfterCrash } from './loss.ts';
 import { type CrashPoint, type Operation, OperationLog } from './operations.ts';
 import { checkPath } from '@torc/base/ports/disk-path';
 import { Volume } from './volume.ts';
@@ -68,14 +68,14 @@ export class DiskImage {
  * The effects of an operation on the stored files in three cases: it completes, a crash interrupts it, or its sync
  * fails.
  */
-export interface Effect<T> {
+export interface OperationEffect<T> {
   whole(): T;
   partly?(random: SimRandom): void;
   syncFails?(how: SyncFailure): void;
 }
 
 export class SimDisk implements Disk {
-  readonly faults: Faults;
+  readonly faults: DiskFaultInjector;
   readonly clock: SimClock;
   capacityBytes: number;
   readonly #random: SimRandom;
@@ -87,11 +87,13 @@ export class SimDisk implements Disk {
   constructor(ports: SimDiskPorts, options: SimDiskOptions = {}) {
     this.clock = ports.clock;
     this.#random = ports.random;
-    this.faults = new Faults(ports.random.fork('faults'), options.faults);
+    this.faults = new DiskFaultInjector(ports.random.fork('faults'), options.faults);
     this.capacityBytes = options.capacityBytes ?? Number.POSITIVE_INFINITY;
     this.#volume =
       options.inherited?.volume ??
-      (options.image === undefined ? new Volume() : survive(options.image.volume, 'kept', ports.random.fork('image')));
+      (options.image === undefined
+        ? new Volume()
+        : volumeAfterCrash(options.image.volume, 'kept', ports.random.fork('image')));
   }
 
   open(path: string): DiskFile {
@@ -240,7 +242,7 @@ export class SimDisk implements Disk {
 
   /** Copies the disk: by default all visible data, otherwise the data that would survive a crash in `mode`. */
   snapshot(mode: LossMode = 'kept', label: string = ''): DiskImage {
-    return new DiskImage(survive(this.#volume, mode, this.#random.fork(`loss ${mode} ${label}`)));
+    return new DiskImage(volumeAfterCrash(this.#volume, mode, this.#random.fork(`loss ${mode} ${label}`)));
   }
 
   /** Describes every visible file, sorted by name. */
@@ -282,7 +284,7 @@ export class SimDisk implements Disk {
    * Runs a disk operation that changes stored data. Applies the simulated latency, any injected fault, and any crash
    * that is scheduled for this operation. Also used by `SimDiskFile`.
    */
-  change<T>(operation: Operation, now: boolean, effect: Effect<T>): T {
+  change<T>(operation: Operation, now: boolean, effect: OperationEffect<T>): T {
     this.#refuseIfDead();
     const moment = this.#log.enter(operation);
     if (now) this.clock.block(this.faults.rates.nowMs);
@@ -323,7 +325,7 @@ export class SimDisk implements Disk {
     return length - Math.max(0, growth - Math.max(0, this.freeBytes()));
   }
 
-  #attempt<T>(operation: Operation, effect: Effect<T>): T {
+  #attempt<T>(operation: Operation, effect: OperationEffect<T>): T {
     this.faults.check(operation.kind, operation.path, (how) => effect.syncFails?.(how));
     return effect.whole();
   }

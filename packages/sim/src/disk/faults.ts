@@ -68,7 +68,7 @@ interface Armed {
   readonly sticky: boolean;
 }
 
-export class Faults {
+export class DiskFaultInjector {
   rates: FaultRates;
   readonly random: SimRandom;
   readonly #armed: Set<Armed> = new Set();
@@ -130,8 +130,8 @@ export class Faults {
 
   /** Returns a random delay for an asynchronous disk call, such as `syncLater`. */
   laterDelayMs(): number {
-    const [least, most] = this.rates.laterMs;
-    return least + this.random.fraction() * (most - least);
+    const [min, max] = this.rates.laterMs;
+    return min + this.random.fraction() * (max - min);
   }
 
   #arm(armed: Armed): void {

@@ -12,7 +12,7 @@ import type { DiskFile } from '@torc/base/ports/disk';
 import type { SimRandom } from '../random.ts';
 import type { SimDisk } from './disk.ts';
 import type { SyncFailure } from './faults.ts';
-import type { Inode, SyncTicket } from './inode.ts';
+import type { Inode, PendingSync } from './inode.ts';
 import { SECTORS_PER_PAGE } from './pages.ts';
 import type { Volume } from './volume.ts';
 
@@ -36,7 +36,7 @@ export class SimDiskFile implements DiskFile {
     return this.#inode.sizeBytes;
   }
 
-  nameCount(): number {
+  linkCount(): number {
     this.#needOpen();
     return this.#inode.links;
   }
@@ -116,7 +116,7 @@ export class SimDiskFile implements DiskFile {
     });
   }
 
-  #sync(ticket: SyncTicket | undefined, now: boolean): void {
+  #sync(ticket: PendingSync | undefined, now: boolean): void {
     this.#disk.change({ kind: 'sync', path: this.path }, now, {
       whole: () => {
         if (ticket === undefined) this.#inode.sync();

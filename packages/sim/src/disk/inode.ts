@@ -29,7 +29,7 @@ export interface LastWrite {
 }
 
 /** A sync in progress, with the state that it has to make durable. */
-export interface SyncTicket {
+export interface PendingSync {
   readonly frozen: readonly FrozenPage[];
   readonly sizeBytes: number;
   readonly sizesSeen: number;
@@ -61,7 +61,7 @@ export class Inode {
    * capacity.
    */
   links = 1;
-  #tickets: SyncTicket[] = [];
+  #tickets: PendingSync[] = [];
 
   /** Creates a file whose contents are all durable; by default an empty one. */
   constructor(durable: Pages = new Pages(), sizeBytes: number = 0) {
@@ -115,7 +115,7 @@ export class Inode {
   }
 
   /** Starts an asynchronous sync, which covers only the data written so far. */
-  beginSync(): SyncTicket {
+  beginSync(): PendingSync {
     const frozen: FrozenPage[] = [];
     for (const [index, mask] of this.unsynced.entries()) frozen.push({ index, mask, bytes: this.bytes.share(index) });
     const { sizeBytes, lastWrite } = this;
@@ -126,7 +126,7 @@ export class Inode {
   }
 
   /** Completes a sync and all syncs that began before it. Only the data that it covers becomes durable. */
-  endSync(ticket: SyncTicket): void {
+  endSync(ticket: PendingSync): void {
     if (ticket.done) return;
     for (const { index, mask, bytes } of ticket.frozen) {
       this.durable.copySectors(index, mask, bytes);
@@ -202,6 +202,6 @@ export class Inode {
   }
 }
 
-function rebase(ticket: SyncTicket, dropped: number): void {
+function rebase(ticket: PendingSync, dropped: number): void {
   (ticket as { sizesSeen: number }).sizesSeen -= dropped;
 }

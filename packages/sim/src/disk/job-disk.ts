@@ -6,18 +6,18 @@ import type { Disk } from '@torc/base/ports/disk';
 import { WrappedDisk } from '@torc/base/ports/wrapped-disk';
 
 /** Names the job whose disk call is currently executing, if any. */
-export interface AtWork {
+export interface ActiveJob {
   job: string | undefined;
 }
 
-export class JobDisk extends WrappedDisk {
+export class JobTrackingDisk extends WrappedDisk {
   readonly #job: string;
-  readonly #atWork: AtWork;
+  readonly #activeJob: ActiveJob;
 
-  constructor(disk: Disk, job: string, atWork: AtWork) {
+  constructor(disk: Disk, job: string, atWork: ActiveJob) {
     super(disk);
     this.#job = job;
-    this.#atWork = atWork;
+    this.#activeJob = atWork;
   }
 
   protected later<T>(work: () => Promise<T>): Promise<T> {
@@ -25,11 +25,11 @@ export class JobDisk extends WrappedDisk {
   }
 
   protected now<T>(_path: string, work: () => T): T {
-    this.#atWork.job = this.#job;
+    this.#activeJob.job = this.#job;
     try {
       return work();
     } finally {
-      this.#atWork.job = undefined;
+      this.#activeJob.job = undefined;
     }
   }
 }

@@ -16,16 +16,16 @@
  */
 import type { SimRandom } from '../random.ts';
 import { Inode } from './inode.ts';
-import { ALL_SECTORS, type Pages, SECTOR_BYTES, SECTORS_PER_PAGE } from './pages.ts';
+import { ALL_SECTORS_MASK, type Pages, SECTOR_BYTES, SECTORS_PER_PAGE } from './pages.ts';
 import { parentOf } from '@torc/base/ports/disk-path';
-import { applyChange, type Entry, type NameChange, Volume } from './volume.ts';
+import { applyDirectoryChange, type DirectoryEntry, type DirectoryChange, Volume } from './volume.ts';
 
 export const LOSS_MODES = ['kept', 'dropped', 'random', 'torn-last', 'directories-lost'] as const;
 export type LossMode = (typeof LOSS_MODES)[number];
 
-export function survive(crashed: Volume, mode: LossMode, random: SimRandom): Volume {
+export function volumeAfterCrash(crashed: Volume, mode: LossMode, random: SimRandom): Volume {
   const names = new Map(crashed.durableNames);
-  for (const change of keptChanges(crashed.pending(), mode, random)) applyChange(names, change);
+  for (const change of keptChanges(crashed.pending(), mode, random)) applyDirectoryChange(names, change);
   const torn = mode === 'torn-last' ? lastWritten(crashed) : undefined;
   const next = new Volume();
   const survivors = new Map<Inode, Inode>();
@@ -48,12 +48,16 @@ export function survive(crashed: Volume, mode: LossMode, random: SimRandom): Vol
   return next;
 }
 
-function place(volume: Volume, path: string, entry: Entry): void {
+function place(volume: Volume, path: string, entry: DirectoryEntry): void {
   volume.names.set(path, entry);
   volume.durableNames.set(path, entry);
 }
 
-function keptChanges(pending: readonly NameChange[], mode: LossMode, random: SimRandom): readonly NameChange[] {
+function keptChanges(
+  pending: readonly DirectoryChange[],
+  mode: LossMode,
+  random: SimRandom,
+): readonly DirectoryChange[] {
   switch (mode) {
     case 'kept':
     case 'torn-last':
@@ -80,7 +84,7 @@ function survivingFile(inode: Inode, mode: LossMode, tearLast: boolean, random: 
     return new Inode(pages, survivingSize(inode, random));
   }
   for (const [page, mask] of inode.unsynced.entries()) {
-    if (mask === ALL_SECTORS) pages.adopt(page, inode.bytes.share(page));
+    if (mask === ALL_SECTORS_MASK) pages.adopt(page, inode.bytes.share(page));
     else pages.copySectors(page, mask, inode.bytes.page(page));
   }
   return new Inode(pages, tearLast ? takeBack(inode, pages, random) : inode.sizeBytes);
@@ -145,7 +149,7 @@ function takeBack(inode: Inode, pages: Pages, random: SimRandom): number {
   return keep < before.length ? sizeBefore : Math.max(sizeBefore, position + keep);
 }
 
-function reachable(names: ReadonlyMap<string, Entry>, path: string): boolean {
+function reachable(names: ReadonlyMap<string, DirectoryEntry>, path: string): boolean {
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
     if (names.get(above) !== 'directory') return false;
   }

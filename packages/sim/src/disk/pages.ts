@@ -12,7 +12,7 @@ export const PAGE_BYTES = 4096;
 export const SECTOR_BYTES = 512;
 export const SECTORS_PER_PAGE: number = PAGE_BYTES / SECTOR_BYTES;
 /** The mask that selects every sector of a page. */
-export const ALL_SECTORS = 0xff;
+export const ALL_SECTORS_MASK = 0xff;
 
 export class Pages {
   readonly #pages: (Uint8Array | undefined)[] = [];

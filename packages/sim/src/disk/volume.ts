@@ -16,25 +16,25 @@ import { DiskError } from '@torc/base/errors';
 import { Inode } from './inode.ts';
 import { parentOf } from '@torc/base/ports/disk-path';
 
-export type Entry = Inode | 'directory';
+export type DirectoryEntry = Inode | 'directory';
 
-export type NameChange =
-  | { readonly kind: 'link'; readonly path: string; readonly entry: Entry }
-  | { readonly kind: 'rename'; readonly path: string; readonly to: string; readonly entry: Entry }
-  | { readonly kind: 'unlink'; readonly path: string; readonly entry: Entry };
+export type DirectoryChange =
+  | { readonly kind: 'link'; readonly path: string; readonly entry: DirectoryEntry }
+  | { readonly kind: 'rename'; readonly path: string; readonly to: string; readonly entry: DirectoryEntry }
+  | { readonly kind: 'unlink'; readonly path: string; readonly entry: DirectoryEntry };
 
 interface Pending {
-  readonly change: NameChange;
+  readonly change: DirectoryChange;
   readonly waitsFor: Set<string>;
 }
 
 export class Volume {
-  readonly names: Map<string, Entry> = new Map();
-  readonly durableNames: Map<string, Entry> = new Map();
+  readonly names: Map<string, DirectoryEntry> = new Map();
+  readonly durableNames: Map<string, DirectoryEntry> = new Map();
   usedBytes = 0;
   #pending: Pending[] = [];
 
-  pending(): readonly NameChange[] {
+  pending(): readonly DirectoryChange[] {
     return this.#pending.map((each) => each.change);
   }
 
@@ -102,14 +102,18 @@ export class Volume {
    * Makes the pending changes in `directory` durable. `only` restricts the sync to the given changes. `limit` stops it
    * after that many changes, as a crash would.
    */
-  syncDirectory(directory: string, limit: number = Number.POSITIVE_INFINITY, only?: ReadonlySet<NameChange>): void {
+  syncDirectory(
+    directory: string,
+    limit: number = Number.POSITIVE_INFINITY,
+    only?: ReadonlySet<DirectoryChange>,
+  ): void {
     this.#needDirectory(directory, directory);
     let room = limit;
     for (const { change, waitsFor } of this.#pending) {
       if (room > 0 && only?.has(change) !== false && waitsFor.delete(directory)) room--;
     }
-    const durable = withWhatTheyBuildOn(this.#pending);
-    for (const { change } of durable) applyChange(this.durableNames, change);
+    const durable = durableChanges(this.#pending);
+    for (const { change } of durable) applyDirectoryChange(this.durableNames, change);
     this.#pending = this.#pending.filter((each) => !durable.has(each));
   }
 
@@ -133,8 +137,8 @@ export class Volume {
     if (!inode.linked) this.usedBytes -= inode.sizeBytes;
   }
 
-  #change(change: NameChange, parents: readonly string[]): void {
-    applyChange(this.names, change);
+  #change(change: DirectoryChange, parents: readonly string[]): void {
+    applyDirectoryChange(this.names, change);
     this.#pending.push({ change, waitsFor: new Set(parents) });
   }
 }
@@ -147,7 +151,7 @@ export class Volume {
  *
  * The second rule follows a file through renames, but does not extend to the file's other hard links.
  */
-function withWhatTheyBuildOn(pending: readonly Pending[]): Set<Pending> {
+function durableChanges(pending: readonly Pending[]): Set<Pending> {
   const touched = new Set<string>();
   const chosen: Pending[] = [];
   for (const each of pending.toReversed()) {
@@ -165,7 +169,7 @@ function withWhatTheyBuildOn(pending: readonly Pending[]): Set<Pending> {
  * Applies a link, rename or removal to the directory entries in `names`. A link is skipped if its path already exists.
  * A rename or removal is skipped if its path no longer refers to the same entry.
  */
-export function applyChange(names: Map<string, Entry>, change: NameChange): void {
+export function applyDirectoryChange(names: Map<string, DirectoryEntry>, change: DirectoryChange): void {
   const { kind, path, entry } = change;
   if (kind === 'link') {
     if (!names.has(path)) names.set(path, entry);

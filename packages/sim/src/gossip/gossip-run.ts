@@ -33,7 +33,7 @@ export function runGossip(seed: number, planted: readonly PlantedBug[] = []): re
     };
     if (!strike(world, fault, victim)) complain(`not all nodes marked it down within ${WITHIN_MS} ms`);
     world.isCut = () => false;
-    if (world.until(() => world.allHold(world.nodes, 'alive'), WITHIN_MS) > WITHIN_MS) {
+    if (world.until(() => world.allSeeAs(world.nodes, 'alive'), WITHIN_MS) > WITHIN_MS) {
       complain(`a running member is still not marked alive ${WITHIN_MS} ms after the fault ended`);
     }
     world.pass(1000);
@@ -63,7 +63,7 @@ function strike(world: GossipWorld, fault: Fault, victim: GossipNode): boolean {
     world.pass(fault === 'stall' ? 5000 : CUT_MS);
     return true;
   }
-  const tookMs = world.until(() => world.allHold([victim], 'down'), WITHIN_MS);
+  const tookMs = world.until(() => world.allSeeAs([victim], 'down'), WITHIN_MS);
   if (fault === 'lost disk') victim.boot = 0;
   world.start(victim);
   return tookMs <= WITHIN_MS;

@@ -5,7 +5,7 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { Gossip, ROUND_MS } from '@torc/cluster/gossip/gossip';
-import type { Entry, Facts, GossipMessage, Health } from '@torc/cluster/gossip/messages';
+import type { GossipEntry, PublishedStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
 import { EventQueue } from '../event-queue.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -14,7 +14,7 @@ import { SimRandom } from '../random.ts';
  * The status that each simulated node gossips about itself. The values are typical of a busy node, so that the measured
  * message sizes are realistic.
  */
-const FACTS: Facts = {
+const FACTS: PublishedStatus = {
   epoch: 12,
   formatNumber: 1,
   release: '0.1.0',
@@ -39,7 +39,7 @@ export interface GossipNode {
   gossip: Gossip | undefined;
   /** The boot counter, as stored on the node's disk. */
   boot: number;
-  facts: Facts;
+  facts: PublishedStatus;
   wallOffsetMs: number;
   stalledUntilMs: number;
   sentBytes: number;
@@ -53,7 +53,7 @@ export class GossipWorld {
   /** Whether messages from one node to another are dropped. */
   isCut: (from: number, to: number) => boolean = () => false;
   /** Called when a node's view of a member's health changes. */
-  onHealth: (at: number, entry: Entry) => void = () => {};
+  onHealth: (at: number, entry: GossipEntry) => void = () => {};
   onSend: (from: number, to: number, message: GossipMessage) => void = () => {};
   readonly #loss: number;
   readonly #probe: SimProbe;
@@ -122,19 +122,19 @@ export class GossipWorld {
 
   /**
    * Advances simulated time until the condition `holds` is true. Returns the elapsed time, or Infinity if the condition
-   * is still false after `mostMs`.
+   * is still false after `maxMs`.
    */
-  until(holds: () => boolean, mostMs: number): number {
+  until(holds: () => boolean, maxMs: number): number {
     const beganMs = this.nowMs;
     while (!holds()) {
-      if (this.nowMs - beganMs >= mostMs) return Number.POSITIVE_INFINITY;
+      if (this.nowMs - beganMs >= maxMs) return Number.POSITIVE_INFINITY;
       this.pass(ROUND_MS / 5);
     }
     return this.nowMs - beganMs;
   }
 
   /** Whether every running node sees each of these members in the given state. */
-  allHold(members: readonly GossipNode[], health: Health): boolean {
+  allSeeAs(members: readonly GossipNode[], health: Health): boolean {
     return this.running.every(({ gossip }) => members.every(({ actor }) => gossip?.entryOf(actor)?.health === health));
   }
 

@@ -6,7 +6,7 @@ const WARM_UP_MS = 3000;
 const MAX_WAIT_MS = 120_000;
 const STALL = { ms: 2000, everyMs: 10_000 };
 
-export interface CrashFigures {
+export interface CrashDetectionStats {
   /** Bytes of message bodies that each node sends per second while the ring is healthy. */
   readonly bytesPerSecond: number;
   readonly messagesPerSecond: number;
@@ -19,7 +19,7 @@ export interface CrashFigures {
   readonly rounds: number;
 }
 
-export interface FalseAlarms {
+export interface FalseAlarmCounts {
   /**
    * Number of times a running member was suspected, or marked down. A member counts once per gossip incarnation number.
    */
@@ -27,21 +27,21 @@ export interface FalseAlarms {
   readonly down: number;
 }
 
-export interface MassFailure {
+export interface MassFailureStats {
   readonly allMs: number;
   /**
-   * Gossip bytes per second per surviving node, on average, until all failures were detected. `mostBytesPerSecond` is
+   * Gossip bytes per second per surviving node, on average, until all failures were detected. `maxBytesPerSecond` is
    * the maximum over those nodes.
    */
   readonly bytesPerSecond: number;
-  readonly mostBytesPerSecond: number;
-  readonly mostMessagesPerSecond: number;
+  readonly maxBytesPerSecond: number;
+  readonly maxMessagesPerSecond: number;
   /** Number of surviving nodes that some node marked down. */
   readonly falselyDown: number;
 }
 
 /** Crashes random members, one at a time, and measures how long the other nodes take to detect each crash. */
-export function measureCrashes(nodes: number, seed: number, crashes: number): CrashFigures {
+export function measureCrashes(nodes: number, seed: number, crashes: number): CrashDetectionStats {
   const world = warmWorld(nodes, seed, 0);
   world.pass(WARM_UP_MS);
   const bytesPerSecond = mean(world.nodes.map(({ sentBytes }) => (1000 * sentBytes) / WARM_UP_MS));
@@ -54,9 +54,9 @@ export function measureCrashes(nodes: number, seed: number, crashes: number): Cr
       if (actor === victim.actor && health === 'down') verdicts.push(world.nowMs - crashedMs);
     };
     world.crash(victim);
-    const isKnown = world.until(() => world.allHold([victim], 'down'), MAX_WAIT_MS) < MAX_WAIT_MS;
+    const isKnown = world.until(() => world.allSeeAs([victim], 'down'), MAX_WAIT_MS) < MAX_WAIT_MS;
     world.start(victim);
-    world.until(() => world.allHold([victim], 'alive'), MAX_WAIT_MS);
+    world.until(() => world.allSeeAs([victim], 'alive'), MAX_WAIT_MS);
     world.pass(1000);
     return { firstMs: verdicts[0] ?? Infinity, allMs: isKnown ? (verdicts.at(-1) as number) : Infinity };
   });
@@ -65,7 +65,7 @@ export function measureCrashes(nodes: number, seed: number, crashes: number): Cr
 }
 
 /** Runs without crashes, but with 5% message loss. With `stalls`, one member also stalls for 2 s every 10 s. */
-export function measureFalseAlarms(nodes: number, seed: number, forMs: number, stalls: boolean): FalseAlarms {
+export function measureFalseAlarms(nodes: number, seed: number, forMs: number, stalls: boolean): FalseAlarmCounts {
   const world = warmWorld(nodes, seed, 0.05);
   const alarms = { alive: new Set<string>(), suspect: new Set<string>(), down: new Set<string>() };
   world.onHealth = (_, { actor, incarnation, health }) => alarms[health].add(`${actor} ${incarnation}`);
@@ -78,7 +78,7 @@ export function measureFalseAlarms(nodes: number, seed: number, forMs: number, s
 }
 
 /** Crashes a random quarter of the members at once. */
-export function measureMassFailure(nodes: number, seed: number): MassFailure {
+export function measureMassFailure(nodes: number, seed: number): MassFailureStats {
   const world = warmWorld(nodes, seed, 0);
   const dead = new Set<GossipNode>();
   while (dead.size < Math.ceil(nodes / 4)) dead.add(world.random.pick(world.nodes));
@@ -87,14 +87,14 @@ export function measureMassFailure(nodes: number, seed: number): MassFailure {
   world.onHealth = (_, { actor, health }) => {
     if (health === 'down' && !dead.has(world.node(actor))) falselyDown.add(actor);
   };
-  const allMs = world.until(() => world.allHold([...dead], 'down'), MAX_WAIT_MS);
+  const allMs = world.until(() => world.allSeeAs([...dead], 'down'), MAX_WAIT_MS);
   const bytes = world.running.map(({ sentBytes }) => (1000 * sentBytes) / allMs);
   const messages = world.running.map(({ sentMessages }) => (1000 * sentMessages) / allMs);
   return {
     allMs,
     bytesPerSecond: mean(bytes),
-    mostBytesPerSecond: Math.max(...bytes),
-    mostMessagesPerSecond: Math.max(...messages),
+    maxBytesPerSecond: Math.max(...bytes),
+    maxMessagesPerSecond: Math.max(...messages),
     falselyDown: falselyDown.size,
   };
 }

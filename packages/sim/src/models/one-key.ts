@@ -1,7 +1,7 @@
 /**
  * A small model of a few replicas that store a single key, using the production code for records. It is small enough to
- * try thousands of random interleavings. Each versioning rule can be disabled (`BrokenRules`), to demonstrate that the
- * rule is necessary. The model has three kinds of step:
+ * try thousands of random interleavings. Each versioning rule can be disabled (`DisabledVersioningRules`), to
+ * demonstrate that the rule is necessary. The model has three kinds of step:
  *
  * - `write`: a client writes at a replica. The write has no causal context, an empty one, or one that was read from
  *   some replica.
@@ -12,12 +12,12 @@
 import { unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { writeRecord } from '@torc/base/record/write';
-import { CausalHistory, type Seen } from '../checkers/causal-history.ts';
+import { recordAfterWrite } from '@torc/base/record/write';
+import { CausalHistory, type SeenWriteIds } from '../checkers/causal-history.ts';
 import type { SimRandom } from '../random.ts';
 
 /** Switches that each break one rule. With all of them false, the model behaves like Torc. */
-export interface BrokenRules {
+export interface DisabledVersioningRules {
   /**
    * Version vectors normally hold, for each node, an interval of timestamps that have been seen. With this bug they
    * hold a single counter per node, which claims that all earlier writes of that node have been seen.
@@ -36,10 +36,10 @@ export interface BrokenRules {
   readonly keepFloor?: boolean;
 }
 
-export interface ModelOptions {
+export interface OneKeyModelOptions {
   readonly replicas: number;
   readonly steps: number;
-  readonly broken?: BrokenRules;
+  readonly broken?: DisabledVersioningRules;
 }
 
 interface Replica {
@@ -49,23 +49,23 @@ interface Replica {
    * The writes that the replica has really seen. The model tracks this set itself, independently of the version vector
    * in `record`.
    */
-  seen: Seen;
+  seen: SeenWriteIds;
   lineageFloor: number;
   /** The replica's state in an old backup of its disk, which it may be restored from. */
-  copy: { readonly record: TorcRecord | undefined; readonly seen: Seen };
+  copy: { readonly record: TorcRecord | undefined; readonly seen: SeenWriteIds };
 }
 
-const NOTHING: Seen = new Set();
+const NOTHING: SeenWriteIds = new Set();
 
 export class OneKeyModel {
   readonly history: CausalHistory = new CausalHistory();
   readonly #random: SimRandom;
-  readonly #options: ModelOptions;
-  readonly #broken: BrokenRules;
+  readonly #options: OneKeyModelOptions;
+  readonly #broken: DisabledVersioningRules;
   readonly #replicas: Replica[];
   #stamp = 0;
 
-  constructor(random: SimRandom, options: ModelOptions) {
+  constructor(random: SimRandom, options: OneKeyModelOptions) {
     this.#random = random;
     this.#options = options;
     this.#broken = options.broken ?? {};
@@ -83,7 +83,7 @@ export class OneKeyModel {
     for (let step = 0; step < this.#options.steps; step += 1) this.#step();
     this.#spread();
     for (const replica of this.#replicas) {
-      this.history.judge(`replica ${replica.actor}`, replica.seen, replica.record?.siblings ?? []);
+      this.history.check(`replica ${replica.actor}`, replica.seen, replica.record?.siblings ?? []);
     }
     return this.history.violations;
   }
@@ -108,7 +108,7 @@ export class OneKeyModel {
     this.history.wrote(dot, seen);
     const floor = this.#broken.plainCounters === true ? 0 : at.lineageFloor;
     const options = kind === 'blind' ? { lineageFloor: floor } : { lineageFloor: floor, context };
-    const record = writeRecord(at.record, { value: new Uint8Array(0) }, dot, options);
+    const record = recordAfterWrite(at.record, { value: new Uint8Array(0) }, dot, options);
     at.record = this.#broken.plainCounters === true ? { ...record, vector: asCounters(record.vector) } : record;
     at.seen = new Set([...at.seen, ...this.history.closure([`${dot.actor}@${dot.stamp}`])]);
   }

@@ -4,7 +4,8 @@
  * 1. `#state` is the connection's state in the host's kernel. The application's handler learns of changes later,
  *    through a queue of callbacks (`Inbox`).
  * 2. An end that breaks sends the other end a single reset packet, which may be lost. The other end is then half-open
- *    until a keepalive probe, its own next message or its idle timeout reveals the break (see `review`).
+ *    until a keepalive probe, its own next message or its idle timeout reveals the break (see
+ *    `scheduleFailureDetection`).
  * 3. `closed` is always the last callback in the queue. After a local `close` it is also the only one.
  */
 import { assert } from '@torc/base/assert';
@@ -19,7 +20,7 @@ import type {
 } from '@torc/base/ports/transport';
 import type { SimClock } from '../clock.ts';
 import type { SimRandom } from '../random.ts';
-import type { Host, Path } from './path.ts';
+import type { Host, NetworkPath } from './path.ts';
 import { Pipe } from './pipe.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 
@@ -39,21 +40,21 @@ export interface ConnectionOwner {
   forget(connection: SimConnection): void;
 }
 
-export interface ConnectionParts {
+export interface SimConnectionOptions {
   readonly owner: ConnectionOwner;
   readonly kind: ConnectionKind;
   /** A stable name for traces, unique within the network. */
   readonly name: string;
   readonly random: SimRandom;
-  readonly out: Path;
-  readonly back: Path;
+  readonly out: NetworkPath;
+  readonly back: NetworkPath;
   readonly isDialer: boolean;
   /** Called when this end's handshake message reaches the other host. */
   greeted(): void;
 }
 
 /** A scheduled failure of this end, and its reason. */
-interface Doom {
+interface ScheduledFailure {
   readonly reason: 'timed-out' | 'reset';
   readonly timer: Timer;
 }
@@ -62,7 +63,7 @@ export class SimConnection implements Connection {
   readonly kind: ConnectionKind;
   /** The other end, once the handshake has created it. */
   other: SimConnection | undefined;
-  readonly #parts: ConnectionParts;
+  readonly #parts: SimConnectionOptions;
   readonly #pipe: Pipe;
   readonly #inbox: Inbox;
   #handler: ConnectionHandler | undefined;
@@ -71,10 +72,10 @@ export class SimConnection implements Connection {
   #isFlushing = false;
   #owesDrained = false;
   #isClosedHere = false;
-  #doom: Doom | undefined;
+  #failure: ScheduledFailure | undefined;
   #dialLimit: Timer | undefined;
 
-  constructor(parts: ConnectionParts, handler?: ConnectionHandler) {
+  constructor(parts: SimConnectionOptions, handler?: ConnectionHandler) {
     const { owner, kind, random, out, back } = parts;
     this.#parts = parts;
     this.kind = kind;
@@ -91,8 +92,8 @@ export class SimConnection implements Connection {
         flowed: () => this.#flowed(),
         greeted: () => parts.greeted(),
         arrived: (message) => this.other?.arrive(message) ?? false,
-        farewellArrived: () => this.other?.end('closed'),
-        farewellKnown: () => this.end('closed'),
+        closeArrived: () => this.other?.end('closed'),
+        closeAcknowledged: () => this.end('closed'),
         refused: () => this.break(this.#state === 'dialing' ? 'refused' : 'reset'),
       },
     });
@@ -159,12 +160,12 @@ export class SimConnection implements Connection {
     this.#isClosedHere = true;
     this.#inbox.clear();
     if (this.#state === 'ended') {
-      this.#sayClosed('closed');
+      this.#notifyClosed('closed');
     } else if (this.#state === 'dialing') {
       this.break('closed');
     } else {
       this.#state = 'closing';
-      this.#pipe.bidFarewell();
+      this.#pipe.queueClose();
       this.#flushSoon();
     }
   }
@@ -176,7 +177,7 @@ export class SimConnection implements Connection {
   }
 
   /** Sends this end's handshake message, after the other host has answered the initial packet (like a TCP SYN). */
-  greet(): void {
+  sendHandshake(): void {
     if (this.#state === 'dialing') this.#pipe.flow();
   }
 
@@ -191,7 +192,7 @@ export class SimConnection implements Connection {
    * Opens the server side of the connection. Queues a first callback, which calls `accept` to obtain the connection's
    * handler.
    */
-  openTaken(peer: PeerIdentity, accept: (connection: Connection) => ConnectionHandler): void {
+  openAccepted(peer: PeerIdentity, accept: (connection: Connection) => ConnectionHandler): void {
     this.#becomeOpen(peer);
     this.#inbox.push(() => {
       this.#handler = accept(this);
@@ -212,7 +213,7 @@ export class SimConnection implements Connection {
     });
     // Inject a random connection reset, but only after the message has been queued for delivery. Dropping the message
     // instead could leave a gap in the stream, because later messages may arrive before the reset does.
-    if (random.chance(owner.settings.cruelty.resets)) this.strike();
+    if (random.chance(owner.settings.cruelty.resets)) this.injectReset();
     return true;
   }
 
@@ -222,18 +223,18 @@ export class SimConnection implements Connection {
     this.#leave();
     const heard = this.#isClosedHere ? 'closed' : reason;
     this.#parts.owner.trace(() => `${this.name} closed ${heard}`);
-    this.#sayClosed(heard);
+    this.#notifyClosed(heard);
   }
 
   /** Closes this end, and sends the other a reset, which may be lost. */
   break(reason: CloseReason): void {
     if (this.#state === 'ended') return;
     this.end(reason);
-    this.sayReset();
+    this.sendReset();
   }
 
   /** Breaks the connection in the network. Each end detects the break independently, and one may do so late. */
-  strike(): void {
+  injectReset(): void {
     const { random, owner, out } = this.#parts;
     const { other } = this;
     const halfOpen = other !== undefined && random.chance(owner.settings.cruelty.halfOpen);
@@ -243,7 +244,7 @@ export class SimConnection implements Connection {
       const { scheduler } = owner.clock;
       scheduler.at(scheduler.nowMs() + out.latencyMs() * random.fraction(), () => {
         end.end('reset');
-        end.other?.review();
+        end.other?.scheduleFailureDetection();
       });
     };
     soon(first);
@@ -258,14 +259,14 @@ export class SimConnection implements Connection {
   }
 
   /** Sends a single reset packet, without retransmission. It closes the other end unless it is lost. */
-  sayReset(delayMs: number = 0): void {
+  sendReset(delayMs: number = 0): void {
     const { other } = this;
     // The other end might not exist yet when the reset packet arrives. It is then reset later, when it sends its first
     // message to this closed end.
-    this.#parts.out.fly(
+    this.#parts.out.transmit(
       {
         isWanted: () => true,
-        isRepeated: () => false,
+        isRetransmitted: () => false,
         land: () => (other ?? this.other)?.end('reset'),
       },
       delayMs,
@@ -276,12 +277,12 @@ export class SimConnection implements Connection {
    * Decides how this end will notice that the connection is broken, by a timeout or by a reset, and schedules that
    * event. Called whenever the network path or the other end changes state.
    */
-  review(): void {
+  scheduleFailureDetection(): void {
     if (this.#state !== 'open' && this.#state !== 'closing') return;
-    const reason = this.#doomReason();
-    if (reason === this.#doom?.reason) return;
-    this.#doom?.timer.cancel();
-    this.#doom = undefined;
+    const reason = this.#failureReason();
+    if (reason === this.#failure?.reason) return;
+    this.#failure?.timer.cancel();
+    this.#failure = undefined;
     if (reason === undefined) return;
     const { owner, random } = this.#parts;
     const { limits, probeMs, cruelty } = owner.settings;
@@ -291,10 +292,10 @@ export class SimConnection implements Connection {
         ? limits.silenceMs * (1 + random.fraction() / 4)
         : (isLate ? limits.silenceMs : probeMs) * random.fraction();
     const { scheduler } = owner.clock;
-    this.#doom = { reason, timer: scheduler.at(scheduler.nowMs() + afterMs, () => this.break(reason)) };
+    this.#failure = { reason, timer: scheduler.at(scheduler.nowMs() + afterMs, () => this.break(reason)) };
   }
 
-  #doomReason(): Doom['reason'] | undefined {
+  #failureReason(): ScheduledFailure['reason'] | undefined {
     const { out, back } = this.#parts;
     if (out.obstacle === 'refuse') return 'reset';
     if (back.isSilent) return 'timed-out';
@@ -308,19 +309,19 @@ export class SimConnection implements Connection {
     this.#state = 'open';
     this.#peer = peer;
     this.#parts.owner.trace(() => `${this.name} open to ${peer.node} boot ${peer.boot}`);
-    this.review();
+    this.scheduleFailureDetection();
     this.#flushSoon();
   }
 
   #leave(): void {
     this.#state = 'ended';
     this.#dialLimit?.cancel();
-    this.#doom?.timer.cancel();
-    this.#doom = undefined;
+    this.#failure?.timer.cancel();
+    this.#failure = undefined;
     this.#pipe.sever();
   }
 
-  #sayClosed(reason: CloseReason): void {
+  #notifyClosed(reason: CloseReason): void {
     this.#inbox.push(() => {
       this.#isClosedHere = true;
       this.#parts.owner.forget(this);

@@ -3,44 +3,44 @@
  *
  * The accepting side rejects with `wrong-peer` a node that belongs to another cluster or has the same name as itself.
  */
-import { leadersDiffer } from '@torc/base/ports/transport';
+import { isReplicationModeMismatch } from '@torc/base/ports/transport';
 import type { SimConnection } from './connection.ts';
-import type { Path } from './path.ts';
+import type { NetworkPath } from './path.ts';
 import type { SimTransport } from './transport.ts';
 
-export interface Dialed {
+export interface ConnectAttempt {
   readonly end: SimConnection;
-  readonly out: Path;
-  readonly back: Path;
+  readonly out: NetworkPath;
+  readonly back: NetworkPath;
   /** Returns the process that currently listens at the address. */
   readonly target: () => SimTransport | undefined;
 }
 
 /** Sends the initial packet, like a TCP SYN. The handshake message follows once that is answered. */
-export function knock({ end, out, back, target }: Dialed): void {
+export function sendSyn({ end, out, back, target }: ConnectAttempt): void {
   const isDialing = (): boolean => !end.hasEnded;
   const answer = (land: () => void): void => {
-    back.fly({ isWanted: isDialing, isRepeated: isDialing, land });
+    back.transmit({ isWanted: isDialing, isRetransmitted: isDialing, land });
   };
-  out.fly({
+  out.transmit({
     isWanted: isDialing,
-    isRepeated: isDialing,
-    land: () => answer(target()?.accept === undefined ? () => end.end('refused') : () => end.greet()),
+    isRetransmitted: isDialing,
+    land: () => answer(target()?.accept === undefined ? () => end.end('refused') : () => end.sendHandshake()),
     refused: () => end.end('refused'),
   });
 }
 
 /** Handles the dialer's handshake message: accepts the connection, or replies with the reason for rejecting it. */
-export function judge(
+export function acceptOrReject(
   from: SimTransport,
-  dialed: Dialed,
+  dialed: ConnectAttempt,
   makeTaken: (target: SimTransport) => SimConnection,
 ): SimConnection | undefined {
   const { end, back, target } = dialed;
   const there = target();
   const accept = there?.accept;
   const reply = (reason: 'refused' | 'wrong-peer' | 'leaders-differ'): void => {
-    back.fly({ isWanted: () => !end.hasEnded, isRepeated: () => !end.hasEnded, land: () => end.end(reason) });
+    back.transmit({ isWanted: () => !end.hasEnded, isRetransmitted: () => !end.hasEnded, land: () => end.end(reason) });
   };
   if (there === undefined || accept === undefined) {
     reply('refused');
@@ -51,13 +51,13 @@ export function judge(
     reply('wrong-peer');
     return undefined;
   }
-  if (leadersDiffer(mine, theirs)) {
+  if (isReplicationModeMismatch(mine, theirs)) {
     reply('leaders-differ');
     return undefined;
   }
   const taken = makeTaken(there);
   end.other = taken;
   taken.other = end;
-  taken.openTaken(mine, accept);
+  taken.openAccepted(mine, accept);
   return taken;
 }

@@ -19,9 +19,9 @@ import type { SimClock } from '../clock.ts';
 import type { SimRandom } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { SimConnection } from './connection.ts';
-import { judge, knock, type Dialed } from './dial.ts';
-import { type CutKind, type Host, Path, type Slowness } from './path.ts';
-import { CALM_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
+import { acceptOrReject, sendSyn, type ConnectAttempt } from './dial.ts';
+import { type NetworkPartitionKind, type Host, NetworkPath, type LinkSlowdown } from './path.ts';
+import { RELIABLE_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
 import { SimTransport } from './transport.ts';
 
 export interface SimNetworkPorts {
@@ -48,7 +48,7 @@ export interface ProcessOptions {
 /**
  * A network partition or a slow link. Each is healed separately, so faults may overlap. A second `heal` does nothing.
  */
-export interface LastingFault {
+export interface HealableFault {
   readonly heal: () => void;
 }
 
@@ -56,10 +56,10 @@ export class SimNetwork {
   readonly settings: NetworkSettings;
   /** Number of messages sent by all processes so far. */
   sentMessages = 0;
-  readonly #faults: Set<LastingFault> = new Set();
+  readonly #faults: Set<HealableFault> = new Set();
   readonly #ports: SimNetworkPorts;
   readonly #hosts: Map<string, Host> = new Map();
-  readonly #paths: Map<Host, Map<Host, Path>> = new Map();
+  readonly #paths: Map<Host, Map<Host, NetworkPath>> = new Map();
   /** The host of every address that has ever been used. Entries remain after their process has died. */
   readonly #hostsByAddress: Map<string, Host> = new Map();
   readonly #processes: Map<string, SimTransport> = new Map();
@@ -69,14 +69,14 @@ export class SimNetwork {
 
   constructor(ports: SimNetworkPorts, settings: Partial<NetworkSettings> = {}) {
     this.#ports = ports;
-    this.settings = { ...CALM_NETWORK, ...settings };
+    this.settings = { ...RELIABLE_NETWORK, ...settings };
     checkSettings(this.settings);
   }
 
   /** Adds a host to the network. Racks with the same name in different data centres are different racks. */
   addHost({ name, rack = 'rack', dc = 'dc' }: HostOptions): void {
     assert(!this.#hosts.has(name), `network: a second host ${name}`);
-    this.#hosts.set(name, { name, rack, dc, isDark: false });
+    this.#hosts.set(name, { name, rack, dc, isPoweredOff: false });
   }
 
   /**
@@ -86,7 +86,7 @@ export class SimNetwork {
   open({ host: name, clock, identity, address = identity.node }: ProcessOptions): SimTransport {
     const host = this.#host(name);
     assert(!this.#processes.has(address), `network: ${address} is taken`);
-    const transport = new SimTransport({ switchboard: this, clock, host, address, identity });
+    const transport = new SimTransport({ network: this, clock, host, address, identity });
     this.#hostsByAddress.set(address, host);
     this.#processes.set(address, transport);
     this.trace(() => `start ${address} boot ${identity.boot} on ${name}`);
@@ -99,7 +99,7 @@ export class SimNetwork {
     const dead = [...this.#transports()].filter((transport) => transport.address === address);
     this.trace(() => `kill ${address}`);
     for (const transport of dead) {
-      for (const end of this.#bury(transport)) end.sayReset(this.#ports.random.fraction() * withinMs);
+      for (const end of this.#killProcess(transport)) end.sendReset(this.#ports.random.fraction() * withinMs);
     }
     this.#reviewAll();
   }
@@ -110,39 +110,39 @@ export class SimNetwork {
    */
   powerOff(name: string): void {
     const host = this.#host(name);
-    if (host.isDark) return;
+    if (host.isPoweredOff) return;
     this.trace(() => `power off ${name}`);
-    host.isDark = true;
-    for (const transport of this.#transports()) if (transport.host === host) this.#bury(transport);
+    host.isPoweredOff = true;
+    for (const transport of this.#transports()) if (transport.host === host) this.#killProcess(transport);
     this.#reviewAll();
   }
 
   powerOn(name: string): void {
     const host = this.#host(name);
-    if (!host.isDark) return;
+    if (!host.isPoweredOff) return;
     this.trace(() => `power on ${name}`);
-    host.isDark = false;
+    host.isPoweredOff = false;
     this.#changed([...this.#allPaths()]);
   }
 
   /** Blocks all traffic between two sets of hosts, in both directions. */
-  cut(one: readonly string[], other: readonly string[], kind: CutKind = 'stall'): LastingFault {
+  cut(one: readonly string[], other: readonly string[], kind: NetworkPartitionKind = 'stall'): HealableFault {
     return this.#impair(`cut (${kind})`, [one, '<>', other], (path) => path.cuts, { kind });
   }
 
   /** Blocks traffic from the hosts `from` to the hosts `to`, but not the other direction. */
-  cutOneWay(from: readonly string[], to: readonly string[], kind: CutKind = 'stall'): LastingFault {
+  cutOneWay(from: readonly string[], to: readonly string[], kind: NetworkPartitionKind = 'stall'): HealableFault {
     return this.#impair(`cut (${kind})`, [from, '>', to], (path) => path.cuts, { kind });
   }
 
   /** Cuts these hosts off from all others. They can still reach each other. */
-  isolate(names: readonly string[], kind: CutKind = 'stall'): LastingFault {
+  isolate(names: readonly string[], kind: NetworkPartitionKind = 'stall'): HealableFault {
     const others = [...this.#hosts.keys()].filter((name) => !names.includes(name));
     return this.cut(names, others, kind);
   }
 
   /** Slows traffic between two sets of hosts, in both directions. */
-  slow(one: readonly string[], other: readonly string[], slowness: Partial<Slowness>): LastingFault {
+  slow(one: readonly string[], other: readonly string[], slowness: Partial<LinkSlowdown>): HealableFault {
     const slowed = { latencyFactor: 1, bandwidthFactor: 1, ...slowness };
     return this.#impair('slow', [one, '<>', other], (path) => path.slowed, slowed);
   }
@@ -162,12 +162,12 @@ export class SimNetwork {
       if (!one.includes(transport.host.name)) continue;
       for (const end of transport.connections) {
         const there = end.farHost.name;
-        if (other.includes(there) && (kind ?? end.kind) === end.kind) this.#strikeOnce(end, one, other);
+        if (other.includes(there) && (kind ?? end.kind) === end.kind) this.#resetOnce(end, one, other);
       }
     }
   }
 
-  /** Records a trace event. This method, `release` and `dial` implement the `Switchboard` interface. */
+  /** Records a trace event. This method, `release` and `dial` implement the `NetworkServices` interface. */
   trace(text: () => string): void {
     this.#ports.trace?.event(this.#ports.scheduler.nowMs(), text());
   }
@@ -199,7 +199,7 @@ export class SimNetwork {
       },
       handler,
     );
-    const dialed: Dialed = { end, out, back, target };
+    const dialed: ConnectAttempt = { end, out, back, target };
     if (from.isDead) {
       // A dead process cannot connect.
       end.die();
@@ -209,7 +209,7 @@ export class SimNetwork {
     this.trace(() => `${name} dials`);
     end.dial();
     // Send the first packet from a timer, so that it is delayed while the node's event loop is blocked.
-    from.clock.setTimer(0, () => knock(dialed));
+    from.clock.setTimer(0, () => sendSyn(dialed));
     return end;
   }
 
@@ -225,14 +225,14 @@ export class SimNetwork {
   #impair<T>(
     what: string,
     [one, way, other]: readonly [readonly string[], '>' | '<>', readonly string[]],
-    effects: (path: Path) => Set<T>,
+    effects: (path: NetworkPath) => Set<T>,
     effect: T,
-  ): LastingFault {
-    const between = (from: readonly string[], to: readonly string[]): Path[] =>
+  ): HealableFault {
+    const between = (from: readonly string[], to: readonly string[]): NetworkPath[] =>
       from.flatMap((a) => to.filter((b) => b !== a).map((b) => this.#path(this.#host(a), this.#host(b))));
     const paths = [...between(one, other), ...(way === '<>' ? between(other, one) : [])];
     const text = `${what} ${one.join(' ')} ${way} ${other.join(' ')}`;
-    const fault: LastingFault = {
+    const fault: HealableFault = {
       heal: () => {
         if (!this.#faults.delete(fault)) return;
         this.trace(() => `heal ${text}`);
@@ -247,8 +247,8 @@ export class SimNetwork {
     return fault;
   }
 
-  #greeted(from: SimTransport, dialed: Dialed): void {
-    judge(from, dialed, (there) => {
+  #greeted(from: SimTransport, dialed: ConnectAttempt): void {
+    acceptOrReject(from, dialed, (there) => {
       const { end, out, back } = dialed;
       const name = `${end.name} taken`;
       const random = this.#ports.random.fork(`connection ${name}`);
@@ -265,12 +265,12 @@ export class SimNetwork {
    * both ends of the same connection. In that case only the end that connected triggers the reset, so that it happens
    * once.
    */
-  #strikeOnce(end: SimConnection, one: readonly string[], other: readonly string[]): void {
+  #resetOnce(end: SimConnection, one: readonly string[], other: readonly string[]): void {
     const isSeenTwice = one.includes(end.farHost.name) && other.includes(end.nearHost.name);
-    if (!isSeenTwice || end.isDialer) end.strike();
+    if (!isSeenTwice || end.isDialer) end.injectReset();
   }
 
-  #bury(transport: SimTransport): readonly SimConnection[] {
+  #killProcess(transport: SimTransport): readonly SimConnection[] {
     if (this.#processes.get(transport.address) === transport) this.#processes.delete(transport.address);
     this.#leaving.delete(transport);
     return transport.die();
@@ -284,13 +284,13 @@ export class SimNetwork {
     }
   }
 
-  #changed(paths: readonly Path[]): void {
-    for (const path of paths) path.repeatLost();
+  #changed(paths: readonly NetworkPath[]): void {
+    for (const path of paths) path.retransmitLost();
     this.#reviewAll();
   }
 
   #reviewAll(): void {
-    for (const transport of this.#transports()) for (const end of transport.connections) end.review();
+    for (const transport of this.#transports()) for (const end of transport.connections) end.scheduleFailureDetection();
   }
 
   #host(name: string): Host {
@@ -299,7 +299,7 @@ export class SimNetwork {
     return host;
   }
 
-  #path(from: Host, to: Host): Path {
+  #path(from: Host, to: Host): NetworkPath {
     let paths = this.#paths.get(from);
     if (paths === undefined) {
       paths = new Map();
@@ -309,13 +309,13 @@ export class SimNetwork {
     if (path === undefined) {
       const { scheduler, random } = this.#ports;
       const world = { scheduler, settings: this.settings, random: random.fork(`path ${from.name}>${to.name}`) };
-      path = new Path(world, from, to);
+      path = new NetworkPath(world, from, to);
       paths.set(to, path);
     }
     return path;
   }
 
-  *#allPaths(): Iterable<Path> {
+  *#allPaths(): Iterable<NetworkPath> {
     for (const paths of this.#paths.values()) yield* paths.values();
   }
 }

@@ -10,35 +10,35 @@
  */
 import type { Scheduler } from '../scheduler.ts';
 import type { SimRandom } from '../random.ts';
-import { drawLatencyMs, type Latency, type NetworkSettings } from './settings.ts';
+import { sampleLatencyMs, type Latency, type NetworkSettings } from './settings.ts';
 
 export interface Host {
   readonly name: string;
   readonly rack: string;
   readonly dc: string;
   /** Whether the host is powered off, and so neither sends nor replies. */
-  isDark: boolean;
+  isPoweredOff: boolean;
 }
 
 /** `stall` drops packets silently. `refuse` rejects them, like a firewall. */
-export type CutKind = 'stall' | 'refuse';
+export type NetworkPartitionKind = 'stall' | 'refuse';
 
 /** A network partition. All paths that it affects share the same object. */
-export interface Cut {
-  readonly kind: CutKind;
+export interface NetworkPartition {
+  readonly kind: NetworkPartitionKind;
 }
 
-export interface Slowness {
+export interface LinkSlowdown {
   /** Multiplier for latencies. */
   readonly latencyFactor: number;
   readonly bandwidthFactor: number;
 }
 
-export interface Flight {
+export interface Packet {
   /** Checked on arrival. If false, the packet is discarded and not retransmitted. */
   isWanted(): boolean;
   /** Whether the packet is retransmitted if it is lost. */
-  isRepeated(): boolean;
+  isRetransmitted(): boolean;
   land(): void;
   /**
    * Called if the network actively rejects the packet, as a firewall would. If this callback is omitted, a rejected
@@ -48,38 +48,38 @@ export interface Flight {
 }
 
 /** A connection that has data to send. Senders share the link round-robin, one packet at a time. */
-export interface Sender {
+export interface PacketSource {
   /** Dequeues the next packet of data, or returns `undefined` if none can be sent now. */
-  takePiece(): Piece | undefined;
+  takePacket(): DataPacket | undefined;
 }
 
-export interface Piece extends Flight {
+export interface DataPacket extends Packet {
   readonly sizeBytes: number;
   /** Extra delay, added to the latency. */
   readonly delayMs: number;
 }
 
-export interface PathWorld {
+export interface PathEnvironment {
   readonly scheduler: Scheduler;
   readonly settings: NetworkSettings;
   readonly random: SimRandom;
 }
 
-export class Path {
+export class NetworkPath {
   readonly from: Host;
   readonly to: Host;
-  readonly cuts: Set<Cut> = new Set();
-  readonly slowed: Set<Slowness> = new Set();
+  readonly cuts: Set<NetworkPartition> = new Set();
+  readonly slowed: Set<LinkSlowdown> = new Set();
   /** The latest arrival time of a packet that was sent while the path was slowed. */
   slowedUntilMs = 0;
-  readonly #world: PathWorld;
+  readonly #world: PathEnvironment;
   readonly #latency: Latency;
-  readonly #waiting: Set<Sender> = new Set();
-  readonly #lost: Flight[] = [];
+  readonly #waiting: Set<PacketSource> = new Set();
+  readonly #lost: Packet[] = [];
   /** The sender whose packet is being transmitted. It is requeued behind any senders that arrived in the meantime. */
-  #served: Sender | undefined;
+  #served: PacketSource | undefined;
 
-  constructor(world: PathWorld, from: Host, to: Host) {
+  constructor(world: PathEnvironment, from: Host, to: Host) {
     this.#world = world;
     this.from = from;
     this.to = to;
@@ -87,9 +87,9 @@ export class Path {
   }
 
   /** The kind of network partition that would block a packet arriving now, if any. */
-  get obstacle(): CutKind | undefined {
-    if (this.to.isDark) return 'stall';
-    let found: CutKind | undefined;
+  get obstacle(): NetworkPartitionKind | undefined {
+    if (this.to.isPoweredOff) return 'stall';
+    let found: NetworkPartitionKind | undefined;
     for (const { kind } of this.cuts) {
       if (kind === 'stall') return kind;
       found = kind;
@@ -99,11 +99,11 @@ export class Path {
 
   /** Whether no packet from the sending host can get through. */
   get isSilent(): boolean {
-    return this.cuts.size > 0 || this.from.isDark;
+    return this.cuts.size > 0 || this.from.isPoweredOff;
   }
 
   latencyMs(): number {
-    let ms = drawLatencyMs(this.#latency, this.#world.random);
+    let ms = sampleLatencyMs(this.#latency, this.#world.random);
     for (const { latencyFactor } of this.slowed) ms *= latencyFactor;
     return ms;
   }
@@ -112,7 +112,7 @@ export class Path {
    * Sends a small packet, which incurs the path's latency but is not charged against its bandwidth. Returns the
    * packet's arrival time.
    */
-  fly(flight: Flight, delayMs: number = 0): number {
+  transmit(flight: Packet, delayMs: number = 0): number {
     const { scheduler } = this.#world;
     const landsAtMs = scheduler.nowMs() + this.latencyMs() + delayMs;
     if (this.slowed.size > 0) this.slowedUntilMs = Math.max(this.slowedUntilMs, landsAtMs);
@@ -121,28 +121,28 @@ export class Path {
   }
 
   /** Adds a sender to the round-robin, until it has no more data to send. */
-  serve(sender: Sender): void {
+  serve(sender: PacketSource): void {
     if (sender === this.#served) return;
     this.#waiting.add(sender);
     if (this.#served === undefined) this.#serveNext();
   }
 
   /** Retransmits lost packets after a fault was healed, unless the path still drops them. */
-  repeatLost(): void {
+  retransmitLost(): void {
     if (this.obstacle === 'stall') return;
     const { settings, random } = this.#world;
     const delayMs = settings.retransmitMs * random.fraction();
     for (const flight of this.#lost.splice(0)) {
-      if (flight.isRepeated()) this.fly(flight, delayMs);
+      if (flight.isRetransmitted()) this.transmit(flight, delayMs);
     }
   }
 
-  #land(flight: Flight): void {
+  #land(flight: Packet): void {
     if (!flight.isWanted()) return;
     const { obstacle } = this;
     if (obstacle === undefined) flight.land();
     else if (obstacle === 'refuse' && flight.refused !== undefined) flight.refused();
-    else if (flight.isRepeated()) this.#lost.push(flight);
+    else if (flight.isRetransmitted()) this.#lost.push(flight);
   }
 
   #serveNext(): void {
@@ -151,11 +151,11 @@ export class Path {
     for (const { bandwidthFactor } of this.slowed) bytesPerMs *= bandwidthFactor;
     for (const sender of this.#waiting) {
       this.#waiting.delete(sender);
-      const piece = sender.takePiece();
+      const piece = sender.takePacket();
       if (piece === undefined) continue;
       this.#served = sender;
       scheduler.at(scheduler.nowMs() + piece.sizeBytes / bytesPerMs, () => {
-        this.fly(piece, piece.delayMs);
+        this.transmit(piece, piece.delayMs);
         this.#served = undefined;
         this.#waiting.add(sender);
         this.#serveNext();

@@ -10,11 +10,11 @@
  * The code calls these the greeting and the farewell.
  */
 import type { SimRandom } from '../random.ts';
-import type { Path, Piece, Sender } from './path.ts';
+import type { NetworkPath, DataPacket, PacketSource } from './path.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 
 /** The callbacks of a pipe's two ends. */
-export interface PipeEnds {
+export interface PipeCallbacks {
   readonly isBulk: boolean;
   /** Whether the connection's handshake has progressed far enough for the pipe to send application messages. */
   mayFlow(): boolean;
@@ -23,38 +23,38 @@ export interface PipeEnds {
   greeted(): void;
   /** Delivers a message, in order. Returns false if the receiving end is closed. */
   arrived(message: Uint8Array): boolean;
-  farewellArrived(): void;
+  closeArrived(): void;
   /** Called when all data, including the final close message (like a TCP FIN), has been acknowledged. */
-  farewellKnown(): void;
+  closeAcknowledged(): void;
   /** Called when the network rejects a packet, or the receiving end is closed. */
   refused(): void;
 }
 
-export interface PipeParts {
-  readonly path: Path;
+export interface PipeOptions {
+  readonly path: NetworkPath;
   /** The network path in the opposite direction, which carries acknowledgements. */
-  readonly back: Path;
+  readonly back: NetworkPath;
   readonly settings: NetworkSettings;
   readonly random: SimRandom;
-  readonly ends: PipeEnds;
+  readonly ends: PipeCallbacks;
 }
 
 type Item = 'greeting' | 'farewell' | Uint8Array;
 
-export class Pipe implements Sender {
-  readonly #parts: PipeParts;
+export class Pipe implements PacketSource {
+  readonly #parts: PipeOptions;
   readonly #queue: Item[] = ['greeting'];
   /** Bytes of the first queued message that have already been sent. */
   #leftBytes = 0;
   #queuedBytes = 0;
-  #underWayBytes = 0;
+  #inFlightBytes = 0;
   #sent = 0;
   #delivered = 0;
   /** Packets that arrived out of order, by sequence number. */
   readonly #early: Map<number, readonly Item[]> = new Map();
   #isSevered = false;
 
-  constructor(parts: PipeParts) {
+  constructor(parts: PipeOptions) {
     this.#parts = parts;
   }
 
@@ -68,7 +68,7 @@ export class Pipe implements Sender {
     this.#queuedBytes += message.length + MESSAGE_OVERHEAD_BYTES;
   }
 
-  bidFarewell(): void {
+  queueClose(): void {
     this.#queue.push('farewell');
   }
 
@@ -85,14 +85,14 @@ export class Pipe implements Sender {
     this.#queuedBytes = 0;
   }
 
-  takePiece(): Piece | undefined {
+  takePacket(): DataPacket | undefined {
     const { settings, ends, random } = this.#parts;
-    if (this.#underWayBytes >= settings.windowBytes) return undefined;
+    if (this.#inFlightBytes >= settings.windowBytes) return undefined;
     const items = this.#takeItems();
     if (items === undefined) return undefined;
     const { done, sizeBytes } = items;
     const number = this.#sent++;
-    this.#underWayBytes += sizeBytes;
+    this.#inFlightBytes += sizeBytes;
     const { cruelty } = settings;
     const isDelayed = ends.isBulk && random.chance(cruelty.bulkDelays);
     ends.flowed();
@@ -100,7 +100,7 @@ export class Pipe implements Sender {
       sizeBytes,
       delayMs: isDelayed ? cruelty.bulkDelayMs * random.fraction() : 0,
       isWanted: () => true,
-      isRepeated: () => !this.#isSevered,
+      isRetransmitted: () => !this.#isSevered,
       land: () => this.#land(number, sizeBytes, done),
       refused: () => ends.refused(),
     };
@@ -112,10 +112,10 @@ export class Pipe implements Sender {
    */
   #takeItems(): { readonly done: Item[]; readonly sizeBytes: number } | undefined {
     const { settings, ends } = this.#parts;
-    const { pieceBytes, cruelty } = settings;
+    const { packetBytes, cruelty } = settings;
     const done: Item[] = [];
     let sizeBytes = 0;
-    while (sizeBytes < pieceBytes) {
+    while (sizeBytes < packetBytes) {
       const item = this.#queue[0];
       if (item === undefined || (item !== 'greeting' && !ends.mayFlow())) break;
       if (cruelty.piecemeal && done.length > 0) break;
@@ -123,7 +123,7 @@ export class Pipe implements Sender {
         sizeBytes += MESSAGE_OVERHEAD_BYTES;
       } else {
         const restBytes = item.length + MESSAGE_OVERHEAD_BYTES - this.#leftBytes;
-        const takenBytes = Math.min(restBytes, pieceBytes - sizeBytes);
+        const takenBytes = Math.min(restBytes, packetBytes - sizeBytes);
         sizeBytes += takenBytes;
         this.#queuedBytes -= takenBytes;
         this.#leftBytes = takenBytes < restBytes ? this.#leftBytes + takenBytes : 0;
@@ -147,9 +147,9 @@ export class Pipe implements Sender {
         hasFarewell ||= item === 'farewell';
       }
     }
-    this.#parts.back.fly({
+    this.#parts.back.transmit({
       isWanted: () => !this.#isSevered,
-      isRepeated: () => !this.#isSevered,
+      isRetransmitted: () => !this.#isSevered,
       land: () => this.#acknowledged(sizeBytes, hasFarewell),
     });
   }
@@ -158,11 +158,11 @@ export class Pipe implements Sender {
   #deliver(item: Item): boolean {
     const { ends, back } = this.#parts;
     if (item === 'greeting') ends.greeted();
-    else if (item === 'farewell') ends.farewellArrived();
+    else if (item === 'farewell') ends.closeArrived();
     else if (!ends.arrived(item)) {
-      back.fly({
+      back.transmit({
         isWanted: () => !this.#isSevered,
-        isRepeated: () => false,
+        isRetransmitted: () => false,
         land: () => ends.refused(),
       });
       return false;
@@ -171,8 +171,8 @@ export class Pipe implements Sender {
   }
 
   #acknowledged(sizeBytes: number, hasFarewell: boolean): void {
-    this.#underWayBytes -= sizeBytes;
-    if (hasFarewell) this.#parts.ends.farewellKnown();
+    this.#inFlightBytes -= sizeBytes;
+    if (hasFarewell) this.#parts.ends.closeAcknowledged();
     else this.flow();
   }
 }

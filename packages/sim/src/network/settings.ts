@@ -22,7 +22,7 @@ export interface Latency {
  * The latency between two processes, depending on their distance: on the same host, in the same rack, in the same data
  * centre, or in different data centres (`world`).
  */
-export interface Distances {
+export interface LatencyByDistance {
   readonly host: Latency;
   readonly rack: Latency;
   readonly dc: Latency;
@@ -30,7 +30,7 @@ export interface Distances {
 }
 
 /** Random connection faults, in addition to injected ones. Zero disables a fault. */
-export interface Cruelty {
+export interface RandomNetworkFaults {
   /** Probability that a connection is reset when a message arrives. */
   readonly resets: number;
   /** Probability that only one end detects a reset at once. The other detects it later, or when it next sends. */
@@ -43,14 +43,14 @@ export interface Cruelty {
 }
 
 export interface NetworkSettings {
-  readonly distances: Distances;
+  readonly distances: LatencyByDistance;
   /** Bandwidth in each direction between two hosts, shared fairly by their connections. */
   readonly bytesPerMs: number;
   readonly limits: TransportLimits;
   /** Maximum unacknowledged bytes per connection. This models the kernels' socket buffers. */
   readonly windowBytes: number;
   /** Bytes that a connection may send before the next connection on the link gets its turn. */
-  readonly pieceBytes: number;
+  readonly packetBytes: number;
   /**
    * Interval between keepalive probes on an idle connection. It bounds the time that one end takes to detect that the
    * connection no longer exists on a reachable peer.
@@ -58,7 +58,7 @@ export interface NetworkSettings {
   readonly probeMs: number;
   /** Maximum delay before lost packets are retransmitted once a cut is healed. */
   readonly retransmitMs: number;
-  readonly cruelty: Cruelty;
+  readonly cruelty: RandomNetworkFaults;
 }
 
 /** Bytes added to the size of each message, when accounting for send queue space and for link bandwidth. */
@@ -67,7 +67,7 @@ export const MESSAGE_OVERHEAD_BYTES = 16;
 const MAX_TAIL = 50;
 
 /** A healthy 10 Gbit/s network: connections preserve order, and lose data only through injected faults. */
-export const CALM_NETWORK: NetworkSettings = {
+export const RELIABLE_NETWORK: NetworkSettings = {
   distances: {
     host: { baseMs: 0.02, jitterMs: 0.01, tailShare: 0, tailMs: 0 },
     rack: { baseMs: 0.1, jitterMs: 0.05, tailShare: 0.01, tailMs: 0.2 },
@@ -83,7 +83,7 @@ export const CALM_NETWORK: NetworkSettings = {
     silenceMs: 10_000,
   },
   windowBytes: 1024 * 1024,
-  pieceBytes: 64 * 1024,
+  packetBytes: 64 * 1024,
   probeMs: 2000,
   retransmitMs: 200,
   cruelty: { resets: 0, halfOpen: 0, bulkDelays: 0, bulkDelayMs: 0, piecemeal: false },
@@ -93,8 +93,8 @@ export const CALM_NETWORK: NetworkSettings = {
  * A network with high jitter, random resets and half-open connections. It still keeps the guarantees of the `Transport`
  * interface.
  */
-export const CRUEL_NETWORK: NetworkSettings = {
-  ...CALM_NETWORK,
+export const UNRELIABLE_NETWORK: NetworkSettings = {
+  ...RELIABLE_NETWORK,
   distances: {
     host: { baseMs: 0.02, jitterMs: 0.2, tailShare: 0.02, tailMs: 1 },
     rack: { baseMs: 0.1, jitterMs: 1, tailShare: 0.05, tailMs: 5 },
@@ -105,17 +105,17 @@ export const CRUEL_NETWORK: NetworkSettings = {
   cruelty: { resets: 0.003, halfOpen: 0.4, bulkDelays: 0.1, bulkDelayMs: 300, piecemeal: true },
 };
 
-export function checkSettings({ limits, windowBytes, pieceBytes, bytesPerMs }: NetworkSettings): void {
+export function checkSettings({ limits, windowBytes, packetBytes, bytesPerMs }: NetworkSettings): void {
   const { messageBytes, highWaterBytes, queueBytes } = limits;
   assert(highWaterBytes < queueBytes, 'the high-water mark lies below the bound of the queue');
   assert(
     messageBytes + MESSAGE_OVERHEAD_BYTES + highWaterBytes / 2 <= queueBytes,
     'any message fits a queue at half the high-water mark',
   );
-  assert(windowBytes > 0 && pieceBytes > 0 && bytesPerMs > 0, 'a link carries something');
+  assert(windowBytes > 0 && packetBytes > 0 && bytesPerMs > 0, 'a link carries something');
 }
 
-export function drawLatencyMs(latency: Latency, random: SimRandom): number {
+export function sampleLatencyMs(latency: Latency, random: SimRandom): number {
   const plainMs = latency.baseMs + latency.jitterMs * random.fraction();
   if (!random.chance(latency.tailShare)) return plainMs;
   return plainMs + latency.tailMs * Math.min(1 / (1 - random.fraction()) - 1, MAX_TAIL);

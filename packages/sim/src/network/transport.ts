@@ -17,7 +17,7 @@ import type { Host } from './path.ts';
 import type { NetworkSettings } from './settings.ts';
 
 /** The services of the network that a transport uses. */
-export interface Switchboard {
+export interface NetworkServices {
   readonly settings: NetworkSettings;
   sentMessages: number;
   trace(text: () => string): void;
@@ -26,8 +26,8 @@ export interface Switchboard {
   release(transport: SimTransport): void;
 }
 
-export interface TransportParts {
-  readonly switchboard: Switchboard;
+export interface SimTransportOptions {
+  readonly network: NetworkServices;
   readonly clock: SimClock;
   readonly host: Host;
   readonly address: string;
@@ -41,16 +41,16 @@ export class SimTransport implements Transport, ConnectionOwner {
   readonly host: Host;
   readonly address: string;
   readonly identity: PeerIdentity;
-  readonly #switchboard: Switchboard;
+  readonly #network: NetworkServices;
   readonly #connections: Set<SimConnection> = new Set();
   #accept: ((connection: Connection) => ConnectionHandler) | undefined;
   #state: 'open' | 'closing' | 'dead' = 'open';
   #whenEmpty: (() => void)[] = [];
 
-  constructor({ switchboard, clock, host, address, identity }: TransportParts) {
-    this.#switchboard = switchboard;
-    this.settings = switchboard.settings;
-    this.limits = switchboard.settings.limits;
+  constructor({ network, clock, host, address, identity }: SimTransportOptions) {
+    this.#network = network;
+    this.settings = network.settings;
+    this.limits = network.settings.limits;
     this.clock = clock;
     this.host = host;
     this.address = address;
@@ -80,13 +80,13 @@ export class SimTransport implements Transport, ConnectionOwner {
   connect(address: string, kind: ConnectionKind, handler: ConnectionHandler): Connection {
     assert(this.#state !== 'closing', 'transport.connect after close');
     assert(address !== this.address, 'transport.connect to itself');
-    return this.#switchboard.dial(this, address, kind, handler);
+    return this.#network.dial(this, address, kind, handler);
   }
 
   async close(): Promise<void> {
     if (this.#state === 'open') {
       this.#state = 'closing';
-      this.#switchboard.release(this);
+      this.#network.release(this);
       for (const connection of this.#connections) connection.close();
     }
     if (this.#connections.size === 0) return;
@@ -107,11 +107,11 @@ export class SimTransport implements Transport, ConnectionOwner {
   }
 
   countMessage(): void {
-    this.#switchboard.sentMessages += 1;
+    this.#network.sentMessages += 1;
   }
 
   trace(text: () => string): void {
-    this.#switchboard.trace(text);
+    this.#network.trace(text);
   }
 
   /**

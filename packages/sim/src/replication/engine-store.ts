@@ -1,23 +1,23 @@
 /**
- * A store for the replication simulation (`LeaderStore`) that uses the production storage engine on a simulated disk.
- * The engine's size limits are tiny, so that it flushes and compacts constantly. Its virtual clock advances only during
- * calls to `rest`.
+ * A store for the replication simulation (`SimReplicaStore`) that uses the production storage engine on a simulated
+ * disk. The engine's size limits are tiny, so that it flushes and compacts constantly. Its virtual clock advances only
+ * during calls to `rest`.
  */
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { type Changes, changesIn, type GatherSource, type Page } from '@torc/cluster/replication/changes';
+import { type Changes, changesIn, type MergeSource, type RecordPage } from '@torc/cluster/replication/changes';
 import { composeParts } from '@torc/node/compose';
 import type { NodeParts } from '@torc/node/node-parts';
-import { ChangeReader, ChangeWriter } from '@torc/node/replication/copies/change-list';
-import { OldRecords } from '@torc/node/replication/copies/old-records';
-import { eachRecordNow } from '@torc/node/replication/copies/record-scan';
-import { EngineCopies } from '@torc/node/replication/engine-copies';
+import { ChangeReader, ChangeWriter } from '@torc/node/replication/replica-store/change-list';
+import { LegacyRecordHashes } from '@torc/node/replication/replica-store/legacy-record-hashes';
+import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
+import { EngineReplicaStore } from '@torc/node/replication/engine-replica-store';
 import { Partitions } from '@torc/node/replication/partitions';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { isAbsent } from '@torc/node/store/absent-record';
-import { RecordPutter } from '@torc/node/store/record-putter';
+import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { SimClock } from '../clock.ts';
 import { topologyOf } from '../cluster/cluster-world.ts';
@@ -25,9 +25,9 @@ import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
-import { drawEngineOptions, enginePorts } from '../runs/engine-setting.ts';
+import { randomEngineOptions, createEnginePorts } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
-import type { LeaderStore, Version } from './leader-store.ts';
+import type { SimReplicaStore, StampedValue } from './replica-store.ts';
 
 const PARTITION_BITS = 2;
 
@@ -41,7 +41,7 @@ const PARTITIONS = new Partitions(
   topologyOf({
     members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
     partitionBits: PARTITION_BITS,
-    classes: [{ name: 'main', copies: 1, copiesByDc: [] }],
+    classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
   }),
 );
@@ -53,16 +53,16 @@ interface Machine {
   readonly random: SimRandom;
   readonly scheduler: Scheduler;
   readonly options: NodeOptions;
-  lives: number;
+  incarnations: number;
 }
 
-export class EngineStore extends EngineCopies implements LeaderStore {
+export class EngineStore extends EngineReplicaStore implements SimReplicaStore {
   readonly touched: Map<string, number> = new Map();
   readonly #machine: Machine;
   readonly #disk: SimDisk;
   readonly #clock: SimClock;
   readonly #parts: NodeParts;
-  readonly #putter: RecordPutter;
+  readonly #putter: RecordOverwriter;
 
   private constructor(machine: Machine, disk: SimDisk, clock: SimClock, parts: NodeParts) {
     super({ ...parts, identity: { ...parts.identity, actor: machine.node } }, () => PARTITIONS);
@@ -70,27 +70,27 @@ export class EngineStore extends EngineCopies implements LeaderStore {
     this.#disk = disk;
     this.#clock = clock;
     this.#parts = parts;
-    this.#putter = new RecordPutter(parts.engine);
+    this.#putter = new RecordOverwriter(parts.engine);
   }
 
   static open(node: number, random: SimRandom, probe: SimProbe): Promise<EngineStore> {
-    const options = { ...DEFAULT_NODE_OPTIONS, engine: drawEngineOptions(random.fork('engine')) };
-    const machine = { node, probe, random, scheduler: new Scheduler(), options, lives: 0 };
+    const options = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(random.fork('engine')) };
+    const machine = { node, probe, random, scheduler: new Scheduler(), options, incarnations: 0 };
     return EngineStore.start(machine);
   }
 
   static async start(machine: Machine, old?: SimDisk): Promise<EngineStore> {
-    machine.lives += 1;
-    const { lives, options, probe, scheduler } = machine;
-    const random = machine.random.fork(`life ${lives}`);
+    machine.incarnations += 1;
+    const { incarnations, options, probe, scheduler } = machine;
+    const random = machine.random.fork(`life ${incarnations}`);
     const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
     const disk =
       old === undefined
         ? new SimDisk({ clock, random: random.fork('disk') })
-        : old.restart(random.pick(LOSS_MODES), { label: String(lives), clock });
-    const ports = enginePorts({ clock, disk, random, probe });
+        : old.restart(random.pick(LOSS_MODES), { label: String(incarnations), clock });
+    const ports = createEnginePorts({ clock, disk, random, probe });
     const listener = { durable(): void {}, refused(): void {}, stopped(): void {} };
-    const parts = await scheduler.settle(composeParts(ports, listener, options, { actor: ACTOR, isAlone: false }));
+    const parts = await scheduler.settle(composeParts(ports, listener, options, { actor: ACTOR, isStandalone: false }));
     return new EngineStore(machine, disk, clock, parts);
   }
 
@@ -98,7 +98,7 @@ export class EngineStore extends EngineCopies implements LeaderStore {
     this.#parts.engine.beforeBatch(listener);
   }
 
-  next(isLost: boolean): Promise<LeaderStore> {
+  next(isLost: boolean): Promise<SimReplicaStore> {
     this.#disk.crash();
     this.#clock.kill();
     return EngineStore.start(this.#machine, isLost ? undefined : this.#disk);
@@ -112,27 +112,27 @@ export class EngineStore extends EngineCopies implements LeaderStore {
     return this.#machine.scheduler.runFor(2);
   }
 
-  versionOf(partition: number, key: string): Version | undefined {
+  versionOf(partition: number, key: string): StampedValue | undefined {
     const bytes = nameOf(partition, key);
-    const engineKey = new EngineKey().aim(0, bytes, 0, bytes.length);
+    const engineKey = new EngineKey().pointAt(0, bytes, 0, bytes.length);
     const record = this.#parts.engine.withLoaded(() => this.#parts.recordStore.recordBytes(engineKey));
     return record === undefined || isAbsent(record, 0) ? undefined : versionIn(record);
   }
 
-  plant(partition: number, key: string, version: Version): void {
+  plant(partition: number, key: string, version: StampedValue): void {
     if ((this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) return;
     this.#putVersion(partition, key, version);
     this.sync();
   }
 
   baseOf(partition: number): number {
-    const records = new OldRecords();
+    const records = new LegacyRecordHashes();
     for (const range of PARTITIONS.rangesOf(partition))
-      eachRecordNow(this.#parts.engine, [range], (at) => records.add(partition, at));
+      forEachRecordSync(this.#parts.engine, [range], (at) => records.add(partition, at));
     return records.baseOf(partition);
   }
 
-  write(partition: number, key: string, version: Version): Changes {
+  write(partition: number, key: string, version: StampedValue): Changes {
     this.begin();
     this.#putVersion(partition, key, version);
     const written = this.written();
@@ -142,15 +142,15 @@ export class EngineStore extends EngineCopies implements LeaderStore {
     return changesIn(written).slice();
   }
 
-  #putVersion(partition: number, key: string, version: Version): void {
+  #putVersion(partition: number, key: string, version: StampedValue): void {
     const changes = this.recordOf(partition, key, version);
     const reader = new ChangeReader(changes);
     assert(reader.next(), 'a version is one record');
-    const engineKey = new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd);
+    const engineKey = new EngineKey().pointAtEncoded(changes, reader.keyStart, reader.keyEnd);
     this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
   }
 
-  recordOf(partition: number, key: string, [value, stamp]: Version): Changes {
+  recordOf(partition: number, key: string, [value, stamp]: StampedValue): Changes {
     const writer = new ChangeWriter();
     const dot = { actor: ACTOR, stamp };
     const sibling =
@@ -171,7 +171,7 @@ export class EngineStore extends EngineCopies implements LeaderStore {
     return versionIn(changes.subarray(reader.keyEnd, reader.end))[1];
   }
 
-  override gather(source: GatherSource, page: Page, changed: (changes: Changes) => number): boolean {
+  override gather(source: MergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
     return super.gather(source, page, (changes) => {
       const number = changed(changes);
       this.touched.set(`${source.partition}/${letterIn(changes)}`, number);
@@ -186,7 +186,7 @@ export class EngineStore extends EngineCopies implements LeaderStore {
   }
 }
 
-function versionIn(record: Uint8Array): Version {
+function versionIn(record: Uint8Array): StampedValue {
   const winner = decodeRecord(record).siblings[0];
   if (winner === undefined) throw new Error('a record has a winner');
   return [winner.tombstone === true ? null : String.fromCharCode(...winner.value), winner.dot.stamp];
@@ -203,7 +203,7 @@ function nameOf(partition: number, letter: string): Uint8Array {
   let name = names.get(text);
   for (let i = 0; name === undefined; i += 1) {
     const bytes = asciiBytes(`${letter}${i}`);
-    if (PARTITIONS.at(0, positionOf(bytes, 0, bytes.length)) === partition) name = bytes;
+    if (PARTITIONS.at(0, ringPositionOf(bytes, 0, bytes.length)) === partition) name = bytes;
   }
   names.set(text, name);
   return name;
@@ -212,7 +212,7 @@ function nameOf(partition: number, letter: string): Uint8Array {
 function keyOf(partition: number, letter: string): Uint8Array {
   const name = nameOf(partition, letter);
   const key = new Uint8Array(KEY_PREFIX_BYTES + name.length);
-  writeKeyPrefix(key, 0, 0, positionOf(name, 0, name.length));
+  writeKeyPrefix(key, 0, 0, ringPositionOf(name, 0, name.length));
   key.set(name, KEY_PREFIX_BYTES);
   return key;
 }

@@ -2,11 +2,11 @@
  * A connection between two nodes. Messages travel as bytes, in order. When it breaks, some messages in flight are lost,
  * and the others may still arrive while a newer connection is in use.
  */
-import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
+import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
 import type { Message } from '@torc/cluster/replication/messages';
 import type { SimRandom } from '../random.ts';
 
-export interface Pipe {
+export interface OneWayLink {
   readonly from: number;
   readonly to: number;
   readonly queue: Uint8Array[];
@@ -15,9 +15,9 @@ export interface Pipe {
 
 export class Links {
   readonly #random: SimRandom;
-  #pipes: Pipe[] = [];
+  #pipes: OneWayLink[] = [];
   /** Messages that were already delivered, kept so that they can be delivered again as duplicates. */
-  readonly #late: Pipe[] = [];
+  readonly #late: OneWayLink[] = [];
 
   constructor(random: SimRandom) {
     this.#random = random;
@@ -45,7 +45,7 @@ export class Links {
 
   send(from: number, to: number, message: Message): void {
     const open = this.#pipes.find((pipe) => pipe.from === from && pipe.to === to && !pipe.isBroken);
-    open?.queue.push(encodeLeader(message));
+    open?.queue.push(encodeReplicationMessage(message));
   }
 
   /** Drops the messages in flight to a stopped node. */
@@ -54,14 +54,14 @@ export class Links {
   }
 
   /** Takes the next deliverable message from a random connection. */
-  take(mayArrive: (pipe: Pipe) => boolean): { readonly pipe: Pipe; readonly message: Message } | undefined {
+  take(mayArrive: (pipe: OneWayLink) => boolean): { readonly pipe: OneWayLink; readonly message: Message } | undefined {
     if (this.#random.chance(0.01)) this.#pipes.push(...this.#late.splice(0, 1));
     this.#pipes = this.#pipes.filter(({ isBroken, queue }) => !isBroken || queue.length > 0);
     const ready = this.#pipes.filter((pipe) => pipe.queue.length > 0 && mayArrive(pipe));
     if (ready.length === 0) return undefined;
     const pipe = this.#random.pick(ready);
     const bytes = pipe.queue.shift() as Uint8Array;
-    const message = decodeLeader(bytes);
+    const message = decodeReplicationMessage(bytes);
     if (message.type === 'hints' && this.#random.chance(0.05))
       this.#late.push({ ...pipe, queue: [bytes], isBroken: true });
     return { pipe, message };

@@ -7,26 +7,26 @@ import type { Placement } from '@torc/cluster/replication/replica';
 import type { History, Request } from '../checkers/history.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
-import { LeaderNode } from './leader-node.ts';
-import { KEYS } from './leader-store.ts';
-import type { COMMON_RING, LeaderRunOptions } from './rings.ts';
+import { ReplicationNode } from './replication-node.ts';
+import { KEYS } from './replica-store.ts';
+import type { DEFAULT_RUN_OPTIONS, ReplicationRunOptions } from './run-options.ts';
 
 const MAX_OLD_WRITES = 4;
 
 const SHORT_BACKLOGS: Partial<LeaderOptions> = { backlogBytes: 8, backlogReviewMs: 10, missedKeysBytes: 20 * 1024 };
 
 export function makeNodes(
-  { hasShortBacklogs, messageBytes, nodes, isOld, stores }: LeaderRunOptions & typeof COMMON_RING,
+  { hasShortBacklogs, messageBytes, nodes, isOld, stores }: ReplicationRunOptions & typeof DEFAULT_RUN_OPTIONS,
   ring: SimRandom,
   probe: SimProbe,
   nowMs: number,
-): LeaderNode[] {
+): ReplicationNode[] {
   const options = { messageBytes, ...(hasShortBacklogs ? SHORT_BACKLOGS : {}) };
   const deleted = new Map<string, number>();
   return Array.from({ length: nodes }, (_, node) => {
     const random = ring.fork(`clock ${node}`);
     const parts = { rate: 1 + (random.fraction() - 0.5) * 0.04, offsetMs: random.below(10_000) };
-    return new LeaderNode({ node, store: stores?.[node], deleted, probe, options, isOld, ...parts }, nowMs);
+    return new ReplicationNode({ node, store: stores?.[node], deleted, probe, options, isOld, ...parts }, nowMs);
   });
 }
 
@@ -34,8 +34,8 @@ export function makeNodes(
  * Seeds the replicas with writes and deletes from before partitions had leaders, and records them in the history.
  * Acknowledged ones are stored on a majority of replicas. The others may or may not survive.
  */
-export function writeOld(
-  nodes: readonly LeaderNode[],
+export function seedLegacyData(
+  nodes: readonly ReplicationNode[],
   placements: readonly Placement[],
   history: History,
   random: SimRandom,
@@ -51,13 +51,13 @@ export function writeOld(
         const value = random.chance(0.3) ? undefined : `old${writes}`;
         const request: Request = value === undefined ? { kind: 'delete' } : { kind: 'write', value };
         const operation = history.invoke('earlier', `${partition}/${key}`, request, nowMs);
-        const copies = isAlike ? replicas.length : 1 + random.below(replicas.length);
+        const replicaCount = isAlike ? replicas.length : 1 + random.below(replicas.length);
         const first = random.below(replicas.length);
-        for (let at = 0; at < copies; at += 1) {
+        for (let at = 0; at < replicaCount; at += 1) {
           const { node } = replicas[(first + at) % replicas.length] as Placement['replicas'][0];
-          (nodes[node] as LeaderNode).store.plant(partition, key, [value ?? null, writes * 16]);
+          (nodes[node] as ReplicationNode).store.plant(partition, key, [value ?? null, writes * 16]);
         }
-        if (copies > replicas.length / 2) history.reply(operation, { outcome: 'applied' }, nowMs);
+        if (replicaCount > replicas.length / 2) history.reply(operation, { outcome: 'applied' }, nowMs);
       }
     }
   }

@@ -1,14 +1,14 @@
 /** Enumerates every crash point of a script: one run for each combination of disk operation and loss mode. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { CrashPoint } from '../disk/operations.ts';
-import { CRASH_LOSSES, NodeRun, type CrashLoss, type Struck } from './node-run.ts';
-import { TABLE_WEIGHTS, type Weights } from './script.ts';
+import { CRASH_LOSS_MODES, NodeRun, type CrashLossMode, type ActivityAtCrash } from './node-run.ts';
+import { COMPACTION_STEP_WEIGHTS, type StepWeights } from './script.ts';
 
 /**
  * Relative frequency of each kind of step in the workload. Restarts are disabled, so that one process runs the whole
  * workload and a crash can be injected at any of that process's disk operations.
  */
-const WEIGHTS: Weights = { ...TABLE_WEIGHTS, restart: 0, flush: 16, burst: 20, compact: 6 };
+const WEIGHTS: StepWeights = { ...COMPACTION_STEP_WEIGHTS, restart: 0, flush: 16, burst: 20, compact: 6 };
 
 /**
  * Steps to run after the crash: enough to show that the recovered node works. Longer runs after a crash are covered by
@@ -16,17 +16,17 @@ const WEIGHTS: Weights = { ...TABLE_WEIGHTS, restart: 0, flush: 16, burst: 20, c
  */
 const STEPS_AFTER = 6;
 
-export interface CrashRun {
+export interface CrashRunResult {
   readonly seed: number;
   readonly crash: CrashPoint;
-  readonly loss: CrashLoss;
-  readonly struck: Struck | undefined;
+  readonly loss: CrashLossMode;
+  readonly struck: ActivityAtCrash | undefined;
   readonly violations: readonly string[];
   readonly reached: ReadonlyMap<string, number>;
 }
 
 /** For each mode of data loss, whether the crash is injected before, during or after the chosen disk operation. */
-const MOMENTS: Readonly<Record<CrashLoss, CrashPoint['moment']>> = {
+const MOMENTS: Readonly<Record<CrashLossMode, CrashPoint['moment']>> = {
   kept: 'before',
   dropped: 'after',
   random: 'during',
@@ -39,11 +39,11 @@ export async function* enumerateCrashes(
   seed: number,
   steps: number,
   planted: readonly PlantedBug[] = [],
-): AsyncGenerator<CrashRun> {
+): AsyncGenerator<CrashRunResult> {
   const base = { seed, steps, weights: WEIGHTS, planted, stepsAfter: STEPS_AFTER };
   const { operations } = await new NodeRun(base).run();
   for (let operation = 1; operation <= operations; operation += 1) {
-    for (const loss of CRASH_LOSSES) {
+    for (const loss of CRASH_LOSS_MODES) {
       const crash: CrashPoint = { operation, moment: MOMENTS[loss] };
       const { violations, reached, struck } = await new NodeRun({ ...base, crash, loss }).run();
       yield { seed, crash, loss, struck, violations, reached };

@@ -9,13 +9,13 @@ import { InvariantError } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { decodeRecord, encodedBytes, encodeRecordInto } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
+import { decodeRecord, encodedRecordBytes, encodeRecordInto } from '@torc/base/record/codec';
+import { isLive } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { highestStamp } from '@torc/base/record/version-vector';
-import { writeRecord } from '@torc/base/record/write';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import { recordAfterWrite } from '@torc/base/record/write';
+import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import { AT_END, type Cursor, NEEDS_DISK } from '@torc/storage/cursor';
 import { Engine } from '@torc/storage/engine';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
@@ -29,8 +29,8 @@ import { SimDisk } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import { drawEngineOptions, enginePorts } from './engine-setting.ts';
-import type { Settle } from './retry-after-load.ts';
+import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
+import type { RunUntilSettled } from './retry-after-load.ts';
 
 export interface EngineRunOptions {
   readonly seed: number;
@@ -78,7 +78,7 @@ export class EngineRun {
   #disk: SimDisk;
   #held: HeldSnapshot | undefined;
   #stamp = 1;
-  #lives = 0;
+  #incarnation = 0;
   #damaged = 0;
   #flipped = false;
 
@@ -87,7 +87,7 @@ export class EngineRun {
     this.#random = new SimRandom(options.seed).fork('engine run');
     const random = this.#random.fork('probe');
     this.#probe = new SimProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
-    const drawn = drawEngineOptions(this.#random.fork('settings'));
+    const drawn = randomEngineOptions(this.#random.fork('settings'));
     // Use small tables, so that the bottom level of the LSM tree has many of them and rewriting that level takes
     // several compaction steps.
     this.#settings = { ...drawn, tableBytes: 1024, scrubBytesPerSecond: 0 };
@@ -99,40 +99,40 @@ export class EngineRun {
     let left = this.#options.steps;
     while (left > 0 && this.#violations.length === 0) {
       const before = left;
-      left = await this.#live(left);
+      left = await this.#runIncarnation(left);
       // If no step ran, the engine failed to open because its files are damaged. That ends the run.
       if (left === before) break;
     }
     return { violations: this.#violations, reached: this.#probe.counts, damaged: this.#damaged };
   }
 
-  async #live(steps: number): Promise<number> {
-    this.#lives += 1;
+  async #runIncarnation(steps: number): Promise<number> {
+    this.#incarnation += 1;
     const clock = this.#clock;
     const disk = this.#disk;
     disk.onCrash(() => clock.kill());
-    const settle: Settle = (work) => this.#scheduler.settle(disk.alive(work));
+    const settle: RunUntilSettled = (work) => this.#scheduler.settle(disk.alive(work));
     let left = steps;
     try {
-      const random = this.#random.fork(`life ${this.#lives}`);
-      const ports = enginePorts({ clock, disk, random, probe: this.#probe });
+      const random = this.#random.fork(`life ${this.#incarnation}`);
+      const ports = createEnginePorts({ clock, disk, random, probe: this.#probe });
       const engine = await settle(Engine.open(ports, this.#settings, SILENT));
-      engine.forgets(() => ({ horizon: this.#stamp, wallMs: clock.wallMs() }));
-      await this.#judgeAll(engine, settle, `after start ${this.#lives}`);
+      engine.setPurgeRule(() => ({ horizon: this.#stamp, wallMs: clock.wallMs() }));
+      await this.#checkAll(engine, settle, `after start ${this.#incarnation}`);
       let goesOn = true;
       while (goesOn && left > 0 && this.#violations.length === 0) {
         left -= 1;
         goesOn = await this.#step(engine, random, settle);
       }
-      if (this.#violations.length === 0) await this.#finishWalk(engine, settle);
-      if (this.#violations.length === 0) await this.#judgeAll(engine, settle, 'before a restart');
+      if (this.#violations.length === 0) await this.#finishScan(engine, settle);
+      if (this.#violations.length === 0) await this.#checkAll(engine, settle, 'before a restart');
       if (random.chance(0.5)) await settle(engine.close());
     } catch (error) {
-      if (!(error instanceof Crash)) this.#explain(error);
+      if (!(error instanceof Crash)) this.#reportError(error);
     }
     this.#held = undefined;
     this.#clock = new SimClock(this.#scheduler, { wallStartMs: clock.wallMs() });
-    this.#disk = disk.restart('dropped', { label: String(this.#lives), clock: this.#clock });
+    this.#disk = disk.restart('dropped', { label: String(this.#incarnation), clock: this.#clock });
     return left;
   }
 
@@ -140,21 +140,21 @@ export class EngineRun {
    * Runs one random step of the workload. Returns false if the chosen step is a restart of the engine, which the caller
    * performs.
    */
-  async #step(engine: Engine, random: SimRandom, settle: Settle): Promise<boolean> {
+  async #step(engine: Engine, random: SimRandom, settle: RunUntilSettled): Promise<boolean> {
     const dice = random.below(100);
     if (dice < 45) for (let n = 1 + random.below(6); n > 0; n -= 1) await this.#put(engine, random, settle);
-    else if (dice < 60) await this.#judgeKey(engine, random.below(KEYS), settle);
+    else if (dice < 60) await this.#checkKey(engine, random.below(KEYS), settle);
     else if (dice < 72) await this.#scheduler.runFor(random.chance(0.1) ? 1500 : random.fraction() * 8);
     else if (dice < 80) await settle(engine.flush());
     else if (dice < 84) await settle(engine.compact());
-    else if (dice < 95) await this.#goOnWalking(engine, random, settle);
+    else if (dice < 95) await this.#continueScan(engine, random, settle);
     else if (dice < 97 && this.#options.flips) this.#flip(random);
     else return dice < 98;
     return true;
   }
 
   /** Applies a local write, a deletion, or the merge of a version that another replica wrote. */
-  async #put(engine: Engine, random: SimRandom, settle: Settle): Promise<void> {
+  async #put(engine: Engine, random: SimRandom, settle: RunUntilSettled): Promise<void> {
     const number = random.below(random.chance(0.5) ? 8 : KEYS);
     const key = engineKey(number);
     const before = await this.#read(engine, key, settle, true);
@@ -168,12 +168,12 @@ export class EngineRun {
     const version = deletes
       ? { value: new Uint8Array(0), tombstone: true as const }
       : { value, ...(!isRemote && random.chance(0.1) ? { expiresAtMs: this.#clock.wallMs() + random.below(60) } : {}) };
-    const record = writeRecord(seen, version, dot, { lineageFloor: 0 });
+    const record = recordAfterWrite(seen, version, dot, { lineageFloor: 0 });
     const after = isRemote && before !== undefined ? mergeRecords(before, record) : record;
     const change = changeOf(before, after);
     // Read the record again, because its location in the engine may have changed while it was being loaded.
     engine.withLoaded(() => engine.read(key, this.#view));
-    const ref = engine.stage(key, this.#view, encodedBytes(after), false);
+    const ref = engine.stage(key, this.#view, encodedRecordBytes(after), false);
     encodeRecordInto(after, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     engine.publish(ref, key, this.#view, change);
     engine.commitNow();
@@ -188,7 +188,7 @@ export class EngineRun {
   async #read(
     engine: Engine,
     key: EngineKey,
-    settle: Settle,
+    settle: RunUntilSettled,
     again = false,
   ): Promise<TorcRecord | undefined | 'damaged'> {
     const view = this.#view;
@@ -213,7 +213,11 @@ export class EngineRun {
     }
   }
 
-  async #judgeKey(engine: Engine, number: number, settle: Settle): Promise<TorcRecord | undefined | 'damaged'> {
+  async #checkKey(
+    engine: Engine,
+    number: number,
+    settle: RunUntilSettled,
+  ): Promise<TorcRecord | undefined | 'damaged'> {
     const record = await this.#read(engine, engineKey(number), settle);
     if (record === 'damaged') return record;
     const wallMs = this.#clock.wallMs();
@@ -222,11 +226,11 @@ export class EngineRun {
     return record;
   }
 
-  async #judgeAll(engine: Engine, settle: Settle, where: string): Promise<void> {
+  async #checkAll(engine: Engine, settle: RunUntilSettled, where: string): Promise<void> {
     let values = 0;
     let damaged = false;
     for (let number = 0; number < KEYS; number += 1) {
-      const record = await this.#judgeKey(engine, number, settle);
+      const record = await this.#checkKey(engine, number, settle);
       if (record === 'damaged') damaged = true;
       else if (isValue(record)) values += 1;
     }
@@ -239,7 +243,7 @@ export class EngineRun {
   }
 
   /** Takes a snapshot if none is open, then advances its scan or finishes it. */
-  async #goOnWalking(engine: Engine, random: SimRandom, settle: Settle): Promise<void> {
+  async #continueScan(engine: Engine, random: SimRandom, settle: RunUntilSettled): Promise<void> {
     if (this.#held === undefined) {
       const takenMs = this.#clock.wallMs();
       const snapshot = engine.snapshots.take();
@@ -248,11 +252,11 @@ export class EngineRun {
       const cursor = snapshot.cursor();
       this.#held = { snapshot, cursor, expected, takenMs, shown: new Map(), begun: false, ended: false };
     }
-    if (random.chance(0.3)) await this.#finishWalk(engine, settle);
-    else await this.#walk(engine, this.#held, random.below(12), settle);
+    if (random.chance(0.3)) await this.#finishScan(engine, settle);
+    else await this.#scan(engine, this.#held, random.below(12), settle);
   }
 
-  async #walk(engine: Engine, held: HeldSnapshot, entries: number, settle: Settle): Promise<void> {
+  async #scan(engine: Engine, held: HeldSnapshot, entries: number, settle: RunUntilSettled): Promise<void> {
     const { cursor, shown } = held;
     const none = new Uint8Array(0);
     for (let left = entries; left > 0 && !held.ended; ) {
@@ -271,12 +275,12 @@ export class EngineRun {
     }
   }
 
-  async #finishWalk(engine: Engine, settle: Settle): Promise<void> {
+  async #finishScan(engine: Engine, settle: RunUntilSettled): Promise<void> {
     const held = this.#held;
     this.#held = undefined;
     if (held === undefined) return;
     try {
-      await this.#walk(engine, held, Number.POSITIVE_INFINITY, settle);
+      await this.#scan(engine, held, Number.POSITIVE_INFINITY, settle);
     } catch (error) {
       if (!(error instanceof DamageError) || !this.#flipped) throw error;
       this.#damaged += 1;
@@ -302,7 +306,7 @@ export class EngineRun {
     this.#flipped = true;
   }
 
-  #explain(error: unknown): void {
+  #reportError(error: unknown): void {
     if (error instanceof DamageError) {
       if (this.#flipped) this.#damaged += 1;
       else this.#violations.push(`damage reported although no bit was flipped: ${error.message}`);
@@ -322,7 +326,7 @@ function keyText(number: number): string {
 
 function engineKey(number: number): EngineKey {
   const bytes = asciiBytes(keyText(number));
-  return new EngineKey().aim(BUCKET, bytes, 0, bytes.length);
+  return new EngineKey().pointAt(BUCKET, bytes, 0, bytes.length);
 }
 
 /** Returns the live versions. Expired versions and tombstones are omitted, whether or not they have been purged. */
@@ -347,6 +351,6 @@ function isValue(record: TorcRecord | undefined): boolean {
 }
 
 function changeOf(before: TorcRecord | undefined, after: TorcRecord): number {
-  if (isValue(before) === isValue(after)) return SAME_VALUES;
-  return isValue(after) ? ADDS_VALUE : REMOVES_VALUE;
+  if (isValue(before) === isValue(after)) return KEY_COUNT_UNCHANGED;
+  return isValue(after) ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
 }

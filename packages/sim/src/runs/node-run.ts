@@ -20,29 +20,29 @@ import { Crash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES, type LossMode } from '../disk/loss.ts';
 import type { CrashPoint } from '../disk/operations.ts';
-import type { AtWork } from '../disk/job-disk.ts';
+import type { ActiveJob } from '../disk/job-disk.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import { drawEngineOptions, enginePorts } from './engine-setting.ts';
-import { NodeLedger } from './node-ledger.ts';
-import { NodeSteps } from './node-steps.ts';
-import { drawScript, type Step, type Weights } from './script.ts';
+import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
+import { NodeChecker } from './node-checker.ts';
+import { StepRunner } from './step-runner.ts';
+import { generateScript, type ScriptStep, type StepWeights } from './script.ts';
 
 /** The data lost in a crash: one of the five modes of a power failure, or `process` if only the process died. */
-export type CrashLoss = LossMode | 'process';
+export type CrashLossMode = LossMode | 'process';
 
-export const CRASH_LOSSES: readonly CrashLoss[] = [...LOSS_MODES, 'process'];
+export const CRASH_LOSS_MODES: readonly CrashLossMode[] = [...LOSS_MODES, 'process'];
 
 export interface NodeRunOptions {
   readonly seed: number;
   readonly steps: number;
-  readonly weights: Weights;
+  readonly weights: StepWeights;
   readonly planted?: readonly PlantedBug[];
   /** The point at which the first process crashes. */
   readonly crash?: CrashPoint;
   /** The kind of data loss in the first crash. Default: random, as for later crashes. */
-  readonly loss?: CrashLoss;
+  readonly loss?: CrashLossMode;
   /** Number of steps to run after the first crash. Default: the rest of the script. */
   readonly stepsAfter?: number;
 }
@@ -54,45 +54,54 @@ export interface NodeRunResult {
    * be injected.
    */
   readonly operations: number;
-  readonly lives: number;
+  readonly incarnations: number;
   readonly writes: number;
   readonly reached: ReadonlyMap<string, number>;
   /** What the node was doing at its first crash, or `undefined` if it did not crash. */
-  readonly struck: Struck | undefined;
+  readonly struck: ActivityAtCrash | undefined;
 }
 
 /**
  * What the node was doing when it crashed: running a background job of the named kind, starting up, or writing the
  * named kind of file.
  */
-export type Struck = 'flush' | 'compact' | 'scrub' | 'remove' | 'start' | 'manifest' | 'log' | 'directory' | 'other';
+export type ActivityAtCrash =
+  | 'flush'
+  | 'compact'
+  | 'scrub'
+  | 'remove'
+  | 'start'
+  | 'manifest'
+  | 'log'
+  | 'directory'
+  | 'other';
 
-const MAX_LIVES = 60;
+const MAX_INCARNATIONS = 60;
 
 export class NodeRun {
   readonly #options: NodeRunOptions;
   readonly #random: SimRandom;
-  readonly #script: readonly Step[];
+  readonly #script: readonly ScriptStep[];
   readonly #settings: NodeOptions;
   readonly #scheduler = new Scheduler();
   readonly #probe: SimProbe;
-  readonly #ledger = new NodeLedger();
+  readonly #checker = new NodeChecker();
   #clock: SimClock;
   #disk: SimDisk;
   #next = 0;
   /** Index of the step at which the script ends. */
   #end: number;
-  #lives = 0;
+  #incarnation = 0;
   #operations = 0;
-  #atWork: AtWork = { job: undefined };
+  #activeJob: ActiveJob = { job: undefined };
   #serving = false;
-  #struck: Struck | undefined;
+  #activityAtCrash: ActivityAtCrash | undefined;
 
   constructor(options: NodeRunOptions) {
     this.#options = options;
     this.#random = new SimRandom(options.seed);
-    this.#settings = { ...DEFAULT_NODE_OPTIONS, engine: drawEngineOptions(this.#random.fork('engine')) };
-    this.#script = drawScript(this.#random.fork('script'), options.steps, options.weights);
+    this.#settings = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(this.#random.fork('engine')) };
+    this.#script = generateScript(this.#random.fork('script'), options.steps, options.weights);
     this.#end = this.#script.length;
     const random = this.#random.fork('probe');
     this.#probe = new SimProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
@@ -103,36 +112,38 @@ export class NodeRun {
   }
 
   async run(): Promise<NodeRunResult> {
-    while (this.#next < this.#end && this.#lives < MAX_LIVES && this.#ledger.sound) await this.#live();
-    if (this.#ledger.sound) await this.#live();
+    while (this.#next < this.#end && this.#incarnation < MAX_INCARNATIONS && this.#checker.sound)
+      await this.#runIncarnation();
+    if (this.#checker.sound) await this.#runIncarnation();
     return {
-      violations: this.#ledger.violations(),
+      violations: this.#checker.violations(),
       operations: this.#operations,
-      lives: this.#lives,
-      writes: this.#ledger.writes,
+      incarnations: this.#incarnation,
+      writes: this.#checker.writes,
       reached: this.#probe.counts,
-      struck: this.#struck,
+      struck: this.#activityAtCrash,
     };
   }
 
   /** Runs one process: starts the node, checks it, and continues the script until the process or the script ends. */
-  async #live(): Promise<void> {
-    this.#lives += 1;
+  async #runIncarnation(): Promise<void> {
+    this.#incarnation += 1;
     const disk = this.#disk;
     const clock = this.#clock;
-    this.#atWork = { job: undefined };
+    this.#activeJob = { job: undefined };
     this.#serving = false;
     disk.onCrash(() => {
       clock.kill();
-      if (this.#lives === 1 && disk.operations === this.#options.crash?.operation) this.#struck = this.#where(disk);
+      if (this.#incarnation === 1 && disk.operations === this.#options.crash?.operation)
+        this.#activityAtCrash = this.#activity(disk);
     });
     let how: 'clean' | 'process' | 'power' = 'power';
     try {
       how = await this.#serve(disk);
     } catch (error) {
-      if (!(error instanceof Crash)) this.#explain(error);
+      if (!(error instanceof Crash)) this.#reportError(error);
     }
-    if (this.#lives === 1) {
+    if (this.#incarnation === 1) {
       this.#operations = disk.operations;
       this.#end = Math.min(this.#end, this.#next + (this.#options.stepsAfter ?? this.#end));
     }
@@ -141,13 +152,13 @@ export class NodeRun {
 
   #restart(disk: SimDisk, how: 'clean' | 'process' | 'power'): void {
     disk.crash();
-    this.#ledger.crashed();
-    const label = String(this.#lives);
+    this.#checker.crashed();
+    const label = String(this.#incarnation);
     const wallStartMs = this.#clock.wallMs();
     this.#clock = new SimClock(this.#scheduler, { wallStartMs });
     const options = { label, clock: this.#clock };
-    const drawn = this.#random.fork(`loss ${label}`).pick(CRASH_LOSSES);
-    let loss: CrashLoss = (this.#lives === 1 ? this.#options.loss : undefined) ?? drawn;
+    const drawn = this.#random.fork(`loss ${label}`).pick(CRASH_LOSS_MODES);
+    let loss: CrashLossMode = (this.#incarnation === 1 ? this.#options.loss : undefined) ?? drawn;
     // After a clean stop, discard all unsynced data, to check that the shutdown made everything durable.
     if (how === 'clean') loss = 'dropped';
     if (how === 'process') loss = 'process';
@@ -161,20 +172,26 @@ export class NodeRun {
     const settle = <T>(work: Promise<T>): Promise<T> => this.#scheduler.settle(disk.alive(work));
     let failed = false;
     const listener: NodeListener = {
-      durable: (batch) => this.#ledger.durable(batch),
-      refused: (batch) => this.#ledger.refused(batch),
+      durable: (batch) => this.#checker.durable(batch),
+      refused: (batch) => this.#checker.refused(batch),
       stopped: () => {
         failed = true;
       },
     };
-    const random = this.#random.fork(`node ${this.#lives}`);
-    const ports = enginePorts({ clock: this.#clock, disk, random, probe: this.#probe, atWork: this.#atWork });
+    const random = this.#random.fork(`node ${this.#incarnation}`);
+    const ports = createEnginePorts({ clock: this.#clock, disk, random, probe: this.#probe, atWork: this.#activeJob });
     const node = await settle(compose(ports, listener, this.#settings));
     this.#serving = true;
-    await this.#ledger.settle(node, settle);
-    const steps = new NodeSteps(node, disk, this.#scheduler, this.#ledger, this.#random.fork(`steps ${this.#lives}`));
-    for (; this.#next < this.#end && this.#ledger.sound; this.#next += 1) {
-      const step = this.#script[this.#next] as Step;
+    await this.#checker.settle(node, settle);
+    const steps = new StepRunner(
+      node,
+      disk,
+      this.#scheduler,
+      this.#checker,
+      this.#random.fork(`steps ${this.#incarnation}`),
+    );
+    for (; this.#next < this.#end && this.#checker.sound; this.#next += 1) {
+      const step = this.#script[this.#next] as ScriptStep;
       if (step.kind === 'restart') {
         this.#next += 1;
         return this.#stop(node, steps, step.how, settle);
@@ -190,7 +207,7 @@ export class NodeRun {
 
   async #stop(
     node: TorcNode,
-    steps: NodeSteps,
+    steps: StepRunner,
     how: 'clean' | 'process' | 'power',
     settle: <T>(work: Promise<T>) => Promise<T>,
   ): Promise<'clean' | 'process' | 'power'> {
@@ -202,9 +219,9 @@ export class NodeRun {
     return how;
   }
 
-  #where(disk: SimDisk): Struck {
-    const { job } = this.#atWork;
-    if (job !== undefined) return job as Struck;
+  #activity(disk: SimDisk): ActivityAtCrash {
+    const { job } = this.#activeJob;
+    if (job !== undefined) return job as ActivityAtCrash;
     if (!this.#serving) return 'start';
     const path = /^#\d+ \w+ (\S*)/.exec(disk.trace().at(-1) ?? '')?.[1] ?? '';
     if (path.startsWith('manifest-')) return 'manifest';
@@ -212,13 +229,14 @@ export class NodeRun {
     return path === '' ? 'directory' : 'other';
   }
 
-  #explain(error: unknown): void {
+  #reportError(error: unknown): void {
     if (error instanceof DamageError)
-      this.#ledger.accuse(`the node could not open its data directory after a crash: ${error.message}`);
+      this.#checker.reportViolation(`the node could not open its data directory after a crash: ${error.message}`);
     else if (error instanceof DiskError && error.code === 'missing')
-      this.#ledger.accuse(`a file is gone: ${error.message}`);
-    else if (error instanceof InvariantError) this.#ledger.accuse(`invariant violated: ${error.message}`);
-    else if (error instanceof CodecError) this.#ledger.accuse(`a read returned an invalid record: ${error.message}`);
+      this.#checker.reportViolation(`a file is gone: ${error.message}`);
+    else if (error instanceof InvariantError) this.#checker.reportViolation(`invariant violated: ${error.message}`);
+    else if (error instanceof CodecError)
+      this.#checker.reportViolation(`a read returned an invalid record: ${error.message}`);
     else if (error instanceof DiskError && error.code === 'full') this.#disk.capacityBytes = Number.POSITIVE_INFINITY;
     else if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
   }

@@ -3,7 +3,7 @@ import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 
-export type Settle = <T>(work: Promise<T>) => Promise<T>;
+export type RunUntilSettled = <T>(work: Promise<T>) => Promise<T>;
 
 /**
  * Runs `work`. If that needs data from disk, loads `keys` and runs `work` again. `work` must therefore have no side
@@ -12,7 +12,7 @@ export type Settle = <T>(work: Promise<T>) => Promise<T>;
 export async function retryAfterLoad<T>(
   node: TorcNode,
   keys: readonly Uint8Array[],
-  settle: Settle,
+  settle: RunUntilSettled,
   work: () => T,
 ): Promise<T> {
   try {
@@ -20,6 +20,6 @@ export async function retryAfterLoad<T>(
   } catch (error) {
     if (!(error instanceof NeedsDisk)) throw error;
   }
-  await settle(node.load(keys.map((key) => new EngineKey().aim(0, key, 0, key.length))));
+  await settle(node.load(keys.map((key) => new EngineKey().pointAt(0, key, 0, key.length))));
   return node.withLoaded(work);
 }

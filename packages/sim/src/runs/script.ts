@@ -4,7 +4,7 @@
  */
 import type { SimRandom } from '../random.ts';
 
-export type Step =
+export type ScriptStep =
   | { readonly kind: 'write'; readonly key: number; readonly valueBytes: number; readonly ttlMs: number }
   | { readonly kind: 'delete'; readonly key: number }
   | {
@@ -29,9 +29,9 @@ export type Step =
   | { readonly kind: 'flush-aside' };
 
 /** Relative frequency of each kind of step. */
-export type Weights = Readonly<Record<Step['kind'], number>>;
+export type StepWeights = Readonly<Record<ScriptStep['kind'], number>>;
 
-export const PLAIN_WEIGHTS: Weights = {
+export const BASE_STEP_WEIGHTS: StepWeights = {
   write: 40,
   delete: 8,
   update: 8,
@@ -51,31 +51,50 @@ export const PLAIN_WEIGHTS: Weights = {
   'flush-aside': 0,
 };
 
-/** Step frequencies that add full disks and failing syncs to `PLAIN_WEIGHTS`. */
-export const HARSH_WEIGHTS: Weights = { ...PLAIN_WEIGHTS, restart: 4, full: 2, room: 4, 'fail-sync': 1 };
+/** Step frequencies that add full disks and failing syncs to `BASE_STEP_WEIGHTS`. */
+export const DISK_FAULT_STEP_WEIGHTS: StepWeights = {
+  ...BASE_STEP_WEIGHTS,
+  restart: 4,
+  full: 2,
+  room: 4,
+  'fail-sync': 1,
+};
 
 /**
  * Step frequencies that write more keys and bytes, so that memtables fill and tables are compacted while snapshots are
  * open.
  */
-export const TABLE_WEIGHTS: Weights = { ...PLAIN_WEIGHTS, read: 16, flush: 6, burst: 12, compact: 1, walk: 6 };
+export const COMPACTION_STEP_WEIGHTS: StepWeights = {
+  ...BASE_STEP_WEIGHTS,
+  read: 16,
+  flush: 6,
+  burst: 12,
+  compact: 1,
+  walk: 6,
+};
 
-export const HARSH_TABLE_WEIGHTS: Weights = { ...TABLE_WEIGHTS, restart: 4, full: 2, room: 4, 'fail-sync': 1 };
+export const COMPACTION_FAULT_STEP_WEIGHTS: StepWeights = {
+  ...COMPACTION_STEP_WEIGHTS,
+  restart: 4,
+  full: 2,
+  room: 4,
+  'fail-sync': 1,
+};
 
 /** Step frequencies that rotate the log and freeze memtables while keys are being read and written. */
-export const FLUSHING_WEIGHTS: Weights = { ...HARSH_TABLE_WEIGHTS, read: 30, 'flush-aside': 12 };
+export const FLUSH_STEP_WEIGHTS: StepWeights = { ...COMPACTION_FAULT_STEP_WEIGHTS, read: 30, 'flush-aside': 12 };
 
 const FEW_KEYS = 6;
 const KEYS = 24;
 
-export function drawScript(random: SimRandom, steps: number, weights: Weights): Step[] {
-  const kinds = (Object.keys(weights) as Step['kind'][]).flatMap((kind) =>
+export function generateScript(random: SimRandom, steps: number, weights: StepWeights): ScriptStep[] {
+  const kinds = (Object.keys(weights) as ScriptStep['kind'][]).flatMap((kind) =>
     Array.from({ length: weights[kind] }, () => kind),
   );
-  return Array.from({ length: steps }, () => drawStep(random, random.pick(kinds), weights.burst > 0));
+  return Array.from({ length: steps }, () => generateStep(random, random.pick(kinds), weights.burst > 0));
 }
 
-function drawStep(random: SimRandom, kind: Step['kind'], manyKeys: boolean): Step {
+function generateStep(random: SimRandom, kind: ScriptStep['kind'], manyKeys: boolean): ScriptStep {
   // Pick the key for this step. At least half of all steps pick from a small set of keys, so that each of those keys is
   // written many times.
   const key = random.below(manyKeys && random.chance(0.5) ? KEYS : FEW_KEYS);
@@ -105,6 +124,6 @@ function drawStep(random: SimRandom, kind: Step['kind'], manyKeys: boolean): Ste
 }
 
 /** Returns the distinct keys written by a `burst` step, which performs `writes` writes starting at `key`. */
-export function burstKeys(key: number, writes: number): number[] {
+export function keysOfWriteBurst(key: number, writes: number): number[] {
   return Array.from({ length: writes }, (_, n) => (key + n) % KEYS);
 }

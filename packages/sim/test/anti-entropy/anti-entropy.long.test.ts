@@ -6,44 +6,44 @@ import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { FollowerVerdict } from '@torc/node/anti-entropy/anti-entropy';
 import { ringStatus } from '@torc/node/admin/ring-status';
-import { RecordPutter } from '@torc/node/store/record-putter';
+import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
-import { runReturningFollower } from '../../src/bugs/returning-follower.ts';
-import { recordAt } from '../../src/cluster/buckets.ts';
-import { LATEST, type Story } from '../cluster/story.ts';
-import { assertHeld, damage, isCaughtUp, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
+import { runMerkleCatchUpWorkload } from '../../src/workloads/merkle-catch-up.ts';
+import { readLocalRecord } from '../../src/cluster/buckets.ts';
+import { LWW_DB, type TestCluster } from '../cluster/test-cluster.ts';
+import { assertStored, corruptBlocks, isCaughtUp, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
 
 const KEY = 'key-7';
 
 interface Ring {
-  readonly story: Story;
+  readonly cluster: TestCluster;
   readonly leader: string;
   readonly follower: string;
 }
 
 async function ringOf(seed: string): Promise<Ring> {
-  const story = await startRing(seed, { partitionBits: 0 });
-  const leader = story.leader(KEY) as string;
-  return { story, leader, follower: story.replicas(KEY).find((id) => id !== leader) as string };
+  const cluster = await startRing(seed, { partitionBits: 0 });
+  const leader = cluster.leader(KEY) as string;
+  return { cluster, leader, follower: cluster.replicas(KEY).find((id) => id !== leader) as string };
 }
 
 function engineKey(key: string): EngineKey {
-  return new EngineKey().aim(LATEST, asciiBytes(key), 0, key.length);
+  return new EngineKey().pointAt(LWW_DB, asciiBytes(key), 0, key.length);
 }
 
 /** Changes one node's copy behind the protocol's back, as a faulty disk or a bug would. */
-function tamper(story: Story, id: string, record: Uint8Array | undefined): void {
-  const { engine } = story.node(id).node;
-  const putter = new RecordPutter(engine);
+function tamper(cluster: TestCluster, id: string, record: Uint8Array | undefined): void {
+  const { engine } = cluster.node(id).node;
+  const putter = new RecordOverwriter(engine);
   if (record === undefined) putter.putAbsent(engineKey(KEY));
   else engine.withLoaded(() => putter.put(engineKey(KEY), record, 0, record.length));
   engine.commitNow();
 }
 
 /** Runs a verification or a repair on the leader. Returns each follower's result as text, keyed by node name. */
-async function check({ story, leader }: Ring, aim: 'verify' | 'repair'): Promise<Record<string, string>> {
-  const { leaders, node } = story.node(leader);
-  const verdicts = await story.world.settle(leaders.antiEntropy.check(0, aim, 'urgent'));
+async function check({ cluster, leader }: Ring, aim: 'verify' | 'repair'): Promise<Record<string, string>> {
+  const { leaders, node } = cluster.node(leader);
+  const verdicts = await cluster.world.settle(leaders.antiEntropy.check(0, aim, 'urgent'));
   return Object.fromEntries((verdicts ?? []).map((one) => [node.nameOf(one.follower), textOf(one)]));
 }
 
@@ -54,51 +54,53 @@ function textOf(one: FollowerVerdict): string {
 
 async function repair(ring: Ring): Promise<void> {
   await check(ring, 'repair');
-  await ring.story.until(() => isCaughtUp(ring.story));
-  await ring.story.world.pass(100);
+  await ring.cluster.until(() => isCaughtUp(ring.cluster));
+  await ring.cluster.world.pass(100);
   assert.deepEqual(Object.values(await check(ring, 'verify')), ['equal', 'equal']);
 }
 
 test('a follower that returns under load catches up by Merkle tree comparison and ends up equal', async () => {
-  for (const seed of [1, 2]) assert.deepEqual(await runReturningFollower(seed, []), [], `seed ${seed}`);
+  for (const seed of [1, 2]) assert.deepEqual(await runMerkleCatchUpWorkload(seed, []), [], `seed ${seed}`);
 });
 
 test('verification reports a key that a follower lost but does not restore it, and repair restores it', async () => {
   const ring = await ringOf('follower lost');
-  const { story, follower } = ring;
-  tamper(story, follower, undefined);
+  const { cluster, follower } = ring;
+  tamper(cluster, follower, undefined);
   assert.deepEqual(Object.values(await check(ring, 'verify')).sort(), ['equal', `${KEY}: follower`]);
-  await story.world.pass(2000);
-  assert.deepEqual(story.held(follower, KEY), []);
-  await underLoad(story, [ring.leader], () => check(ring, 'repair').then(() => story.until(() => isCaughtUp(story))));
-  assertHeld(story, follower, 'a');
+  await cluster.world.pass(2000);
+  assert.deepEqual(cluster.storedValues(follower, KEY), []);
+  await underLoad(cluster, [ring.leader], () =>
+    check(ring, 'repair').then(() => cluster.until(() => isCaughtUp(cluster))),
+  );
+  assertStored(cluster, follower, 'a');
 });
 
 /** The differences that all members report in their status. */
-function reported({ story }: Ring): Record<string, number>[] {
-  const counts = story.replicas(KEY).map((id) => ringStatus(story.node(id)).leaders?.differing ?? {});
+function reported({ cluster }: Ring): Record<string, number>[] {
+  const counts = cluster.replicas(KEY).map((id) => ringStatus(cluster.node(id)).leaders?.differing ?? {});
   return counts.filter((one) => Object.keys(one).length > 0);
 }
 
 test('the ring status reports a diverged replica until it has been repaired', async () => {
   const ring = await ringOf('reported');
-  tamper(ring.story, ring.follower, undefined);
+  tamper(ring.cluster, ring.follower, undefined);
   await check(ring, 'verify');
-  await ring.story.world.pass(5000);
+  await ring.cluster.world.pass(5000);
   assert.deepEqual(reported(ring), [{ [ring.follower]: 1 }]);
   await check(ring, 'repair');
-  await ring.story.until(() => reported(ring).length === 0, 5000);
-  assertHeld(ring.story, ring.follower, 'a');
+  await ring.cluster.until(() => reported(ring).length === 0, 5000);
+  assertStored(ring.cluster, ring.follower, 'a');
 });
 
 test('the ring status still reports a diverged replica after the leader has changed', async () => {
   const ring = await ringOf('reported across leaders');
-  const { story, leader, follower } = ring;
-  const next = story.replicas(KEY).find((id) => id !== leader && id !== follower) as string;
-  tamper(story, follower, undefined);
+  const { cluster, leader, follower } = ring;
+  const next = cluster.replicas(KEY).find((id) => id !== leader && id !== follower) as string;
+  tamper(cluster, follower, undefined);
   await check(ring, 'verify');
-  story.node(leader).leaders.trusted?.handOver(0, story.sim(next).actor);
-  await story.until(() => story.leader(KEY) === next && isCaughtUp(story));
+  cluster.node(leader).leaders.trusted?.handOver(0, cluster.sim(next).actor);
+  await cluster.until(() => cluster.leader(KEY) === next && isCaughtUp(cluster));
   assert.deepEqual(reported(ring), [{ [follower]: 1 }]);
   await repair({ ...ring, leader: next });
   assert.deepEqual(reported(ring), []);
@@ -106,44 +108,44 @@ test('the ring status still reports a diverged replica after the leader has chan
 
 test('repair restores a key that the leader lost, instead of deleting it from the followers', async () => {
   const ring = await ringOf('leader lost');
-  tamper(ring.story, ring.leader, undefined);
+  tamper(ring.cluster, ring.leader, undefined);
   assert.deepEqual(Object.values(await check(ring, 'verify')), [`${KEY}: leader`, `${KEY}: leader`]);
   await repair(ring);
-  for (const id of ring.story.replicas(KEY)) assertHeld(ring.story, id, 'a');
+  for (const id of ring.cluster.replicas(KEY)) assertStored(ring.cluster, id, 'a');
 });
 
 for (const stale of ['leader', 'follower'] as const) {
   test(`repair does not resurrect a deleted key that is still stored on the ${stale}`, async () => {
     const ring = await ringOf(`stale ${stale}`);
-    const { story } = ring;
-    const { node } = story.node(ring[stale]);
-    const before = encodeRecord(recordAt(node, { db: LATEST, key: KEY }) as TorcRecord).slice();
-    await story.write(ring.leader, KEY, undefined, 'all');
-    tamper(story, ring[stale], before);
+    const { cluster } = ring;
+    const { node } = cluster.node(ring[stale]);
+    const before = encodeRecord(readLocalRecord(node, { db: LWW_DB, key: KEY }) as TorcRecord).slice();
+    await cluster.write(ring.leader, KEY, undefined, 'all');
+    tamper(cluster, ring[stale], before);
     assert.equal((await check(ring, 'verify'))[ring.follower], `${KEY}: neither`);
     await repair(ring);
-    for (const id of story.replicas(KEY)) assert.deepEqual(story.held(id, KEY), [], id);
+    for (const id of cluster.replicas(KEY)) assert.deepEqual(cluster.storedValues(id, KEY), [], id);
   });
 }
 
 test('repair does not resurrect a key from one follower after the majority purged its tombstone', async () => {
   const ring = await ringOf('outvoted');
-  const { story, follower } = ring;
-  for (const id of story.replicas(KEY)) if (id !== follower) tamper(story, id, undefined);
+  const { cluster, follower } = ring;
+  for (const id of cluster.replicas(KEY)) if (id !== follower) tamper(cluster, id, undefined);
   assert.equal((await check(ring, 'verify'))[follower], `${KEY}: leader`);
   await repair(ring);
-  for (const id of story.replicas(KEY)) assert.deepEqual(story.held(id, KEY), [], id);
+  for (const id of cluster.replicas(KEY)) assert.deepEqual(cluster.storedValues(id, KEY), [], id);
 });
 
 test('verification reports unknown, not equal, for a follower that is down or has a corrupt block', async () => {
   const ring = await ringOf('unknown');
-  const { story, follower } = ring;
-  await damage(story, follower, rangeOfKey(KEY));
+  const { cluster, follower } = ring;
+  await corruptBlocks(cluster, follower, rangeOfKey(KEY));
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
-  await story.until(() => !story.node(follower).leaders.recovery.damage.has(0) && isCaughtUp(story));
-  await story.world.pass(2000);
+  await cluster.until(() => !cluster.node(follower).leaders.recovery.damage.has(0) && isCaughtUp(cluster));
+  await cluster.world.pass(2000);
   assert.equal((await check(ring, 'verify'))[follower], 'equal');
-  story.sim(follower).crash('process');
+  cluster.sim(follower).crash('process');
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
 });
 

@@ -8,11 +8,11 @@ import { compose } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../../src/clock.ts';
-import { textOf } from '../../src/cluster/buckets.ts';
+import { bytesToText } from '../../src/cluster/buckets.ts';
 import { SimDisk } from '../../src/disk/disk.ts';
 import { SimProbe } from '../../src/probe.ts';
 import { SimRandom } from '../../src/random.ts';
-import { enginePorts } from '../../src/runs/engine-setting.ts';
+import { createEnginePorts } from '../../src/runs/engine-setup.ts';
 import { Scheduler } from '../../src/scheduler.ts';
 import { SimScriptWorkers } from '../../src/script-workers.ts';
 
@@ -20,7 +20,7 @@ const ENGINE = { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reser
 
 function shown(reply: Reply): string {
   if (reply instanceof ErrorReply) return reply.text;
-  if (reply instanceof Uint8Array) return textOf(reply);
+  if (reply instanceof Uint8Array) return bytesToText(reply);
   return Array.isArray(reply) ? reply.map(shown).join(' ') : JSON.stringify(reply);
 }
 
@@ -28,7 +28,7 @@ test('an embedded BLPOP waits until a push, its timeout, an abort or the shutdow
   const [scheduler, random] = [new Scheduler(), new SimRandom('embedded')];
   const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
   const disk = new SimDisk({ clock, random: random.fork('disk') });
-  const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+  const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
   let durable = (_batch: number): void => {};
   const listener = {
     durable: (batch: number) => durable(batch),
@@ -41,7 +41,12 @@ test('an embedded BLPOP waits until a push, its timeout, an abort or the shutdow
   durable = (batch) => host.batches.durable(batch);
   const aborts: (() => void)[] = [];
   const ask = async (line: string): Promise<string> => {
-    const caller = { leftMs: 60_000, mayHaveBegun: false, check() {}, whenCut: (cut: () => void) => aborts.push(cut) };
+    const caller = {
+      leftMs: 60_000,
+      mayHaveTakenEffect: false,
+      check() {},
+      whenInterrupted: (cut: () => void) => aborts.push(cut),
+    };
     return shown(await commands.ask(line.split(' '), 0, 'quorum', caller));
   };
 

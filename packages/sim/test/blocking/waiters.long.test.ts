@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { textOf } from '../../src/cluster/buckets.ts';
+import { bytesToText } from '../../src/cluster/buckets.ts';
 import type { RawConnection } from '../../src/cluster/raw-connection.ts';
-import { nodesOf, Story } from '../cluster/story.ts';
+import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 const KEY = 'jobs';
 
 interface Cast {
-  readonly story: Story;
+  readonly cluster: TestCluster;
   readonly leader: string;
   readonly follower: string;
   /** The member without a replica of the key. */
@@ -18,62 +18,62 @@ interface Cast {
 }
 
 async function startRing(seed: string): Promise<Cast> {
-  const story = await Story.start({ seed, members: nodesOf('a', 4), copies: 3, partitionBits: 1 });
-  const leader = story.leader(KEY) ?? assert.fail('no leader');
-  const replicas = story.replicas(KEY);
+  const cluster = await TestCluster.start({ seed, members: nodesInDc('a', 4), replicaCount: 3, partitionBits: 1 });
+  const leader = cluster.leader(KEY) ?? assert.fail('no leader');
+  const replicas = cluster.replicas(KEY);
   const follower = replicas.find((id) => id !== leader) as string;
-  const outsider = story.world.members.find(({ id }) => !replicas.includes(id))?.id as string;
-  return { story, leader, follower, outsider };
+  const outsider = cluster.world.members.find(({ id }) => !replicas.includes(id))?.id as string;
+  return { cluster, leader, follower, outsider };
 }
 
-async function send(story: Story, id: string, command: string, forMs = 30): Promise<RawConnection> {
-  const connection = story.sim(id).connectRaw();
+async function send(cluster: TestCluster, id: string, command: string, forMs = 30): Promise<RawConnection> {
+  const connection = cluster.sim(id).connectRaw();
   connection.send(commandBytes(command.split(' ')));
-  await story.world.pass(forMs);
+  await cluster.world.pass(forMs);
   return connection;
 }
 
 function shown(reply: Reply): string {
   if (reply instanceof ErrorReply) return reply.text;
-  if (reply instanceof Uint8Array) return textOf(reply);
+  if (reply instanceof Uint8Array) return bytesToText(reply);
   return Array.isArray(reply) ? reply.map(shown).join(' ') : JSON.stringify(reply);
 }
 
 const repliesOf = ({ received }: RawConnection): string => received.map(shown).join();
 
 test('blocked clients on different nodes are served in order of arrival, also after a failover', async () => {
-  const { story, leader, follower, outsider } = await startRing('order');
+  const { cluster, leader, follower, outsider } = await startRing('order');
   const waiters: RawConnection[] = [];
-  for (const id of [outsider, follower, outsider, follower]) waiters.push(await send(story, id, `BLPOP ${KEY} 0`));
-  await send(story, leader, `RPUSH ${KEY} a`);
-  story.sim(leader).crash('process');
-  await send(story, follower, `LLEN ${KEY}`, 2500);
-  for (const element of ['b', 'c']) await send(story, follower, `RPUSH ${KEY} ${element}`, 100);
+  for (const id of [outsider, follower, outsider, follower]) waiters.push(await send(cluster, id, `BLPOP ${KEY} 0`));
+  await send(cluster, leader, `RPUSH ${KEY} a`);
+  cluster.sim(leader).crash('process');
+  await send(cluster, follower, `LLEN ${KEY}`, 2500);
+  for (const element of ['b', 'c']) await send(cluster, follower, `RPUSH ${KEY} ${element}`, 100);
   assert.deepEqual(waiters.map(repliesOf), ['jobs a', 'jobs b', 'jobs c', '']);
 });
 
 test('an element that is reserved for a stalled blocked client goes to the next blocked client', async () => {
-  const { story, leader, follower, outsider } = await startRing('reserved');
-  const stalled = await send(story, outsider, `BLPOP ${KEY} 0`);
-  const next = await send(story, follower, `BLPOP ${KEY} 0`);
-  story.sim(outsider).clock.block(300);
-  await send(story, leader, `RPUSH ${KEY} a`, 40);
+  const { cluster, leader, follower, outsider } = await startRing('reserved');
+  const stalled = await send(cluster, outsider, `BLPOP ${KEY} 0`);
+  const next = await send(cluster, follower, `BLPOP ${KEY} 0`);
+  cluster.sim(outsider).clock.block(300);
+  await send(cluster, leader, `RPUSH ${KEY} a`, 40);
   assert.equal(repliesOf(next), '');
-  await story.world.pass(100);
+  await cluster.world.pass(100);
   assert.equal(repliesOf(next), 'jobs a');
-  await story.world.pass(300);
-  await send(story, leader, `RPUSH ${KEY} b`, 100);
+  await cluster.world.pass(300);
+  await send(cluster, leader, `RPUSH ${KEY} b`, 100);
   assert.equal(repliesOf(stalled), 'jobs b');
 });
 
 test('a client that is blocked at an isolated leader is served by the new leader after healing', async () => {
-  const { story, leader, follower } = await startRing('former leader');
-  const waiter = await send(story, leader, `BLPOP ${KEY} 0`);
-  const cut = story.cutOff(leader);
-  assert.equal(repliesOf(await send(story, follower, `RPUSH ${KEY} a b`, 2500)), '2');
+  const { cluster, leader, follower } = await startRing('former leader');
+  const waiter = await send(cluster, leader, `BLPOP ${KEY} 0`);
+  const cut = cluster.cutOff(leader);
+  assert.equal(repliesOf(await send(cluster, follower, `RPUSH ${KEY} a b`, 2500)), '2');
   assert.equal(repliesOf(waiter), '');
   cut.heal();
-  await story.until(() => waiter.received.length > 0, 5000);
+  await cluster.until(() => waiter.received.length > 0, 5000);
   assert.equal(repliesOf(waiter), 'jobs a');
-  assert.equal(repliesOf(await send(story, follower, `LRANGE ${KEY} 0 -1`, 500)), 'b');
+  assert.equal(repliesOf(await send(cluster, follower, `LRANGE ${KEY} 0 -1`, 500)), 'b');
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Dot } from '@torc/base/record/dot';
-import { CausalHistory, dotName } from '../../src/checkers/causal-history.ts';
+import { CausalHistory, formatDot } from '../../src/checkers/causal-history.ts';
 
 const dot = (actor: number, stamp: number): Dot => ({ actor, stamp });
 const D1 = dot(1, 1);
@@ -12,7 +12,7 @@ const D4 = dot(3, 4);
 const D5 = dot(1, 5);
 
 function seen(...dots: readonly Dot[]): Set<string> {
-  return new Set(dots.map(dotName));
+  return new Set(dots.map(formatDot));
 }
 
 /** Builds a history of five writes: D2 follows D1, D3 and D4 follow D2 concurrently, and D5 follows both. */
@@ -28,7 +28,7 @@ function example(): CausalHistory {
 
 function verdict(received: readonly Dot[], shown: readonly Dot[]): readonly string[] {
   const history = example();
-  history.judge(
+  history.check(
     'a replica',
     seen(...received),
     shown.map((each) => ({ dot: each })),
@@ -66,7 +66,7 @@ test('reports a dot that is assigned to two writes', () => {
 
 test('the causal closure of a version includes every write that its writer had seen', () => {
   const history = example();
-  assert.deepEqual(history.closure([dotName(D3)]), seen(D3, D1, D2));
-  assert.deepEqual(history.current(history.closure([dotName(D3), dotName(D4)])), seen(D3, D4));
-  assert.deepEqual(history.current(history.closure([dotName(D5)])), seen(D5));
+  assert.deepEqual(history.closure([formatDot(D3)]), seen(D3, D1, D2));
+  assert.deepEqual(history.current(history.closure([formatDot(D3), formatDot(D4)])), seen(D3, D4));
+  assert.deepEqual(history.current(history.closure([formatDot(D5)])), seen(D5));
 });

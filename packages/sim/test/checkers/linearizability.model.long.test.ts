@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import type { Operation, Reply } from '../../src/checkers/history.ts';
 import { checkRegister } from '../../src/checkers/linearizability.ts';
 import { SimRandom } from '../../src/random.ts';
-import { isLegalByEveryOrder } from './every-order.ts';
-import { runRegister, type RunOptions } from './register-run.ts';
+import { isLinearizableByBruteForce } from './brute-force.ts';
+import { simulateRegister, type RegisterSimulationOptions } from './register-run.ts';
 
 const TINY_HISTORIES = 20_000;
 
-type Weights = RunOptions['weights'];
+type Weights = RegisterSimulationOptions['weights'];
 
 function weights(read: number, write: number, erase: number, swap: number, exchange: number): Weights {
   return { read, write, delete: erase, 'compare-and-set': swap, 'read-modify-write': exchange };
@@ -26,7 +26,7 @@ const SHAPES: readonly Weights[] = [
 
 /** Generates a short history from a correct or faulty register, and then alters up to two of its replies. */
 function tinyHistory(random: SimRandom): Operation[] {
-  const { operations } = runRegister(random, {
+  const { operations } = simulateRegister(random, {
     operations: 3 + random.below(5),
     clients: 1 + random.below(5),
     unknownChance: random.pick([0, 0.15, 0.4]),
@@ -62,7 +62,7 @@ test(`the checker agrees with a brute-force search on ${TINY_HISTORIES} tiny his
     const random = new SimRandom(seed);
     const operations = tinyHistory(random);
     const initial = random.chance(0.2) ? 'initial' : undefined;
-    const expected = isLegalByEveryOrder(operations, initial) ? 'legal' : 'illegal';
+    const expected = isLinearizableByBruteForce(operations, initial) ? 'legal' : 'illegal';
     assert.equal(checkRegister(operations, { initial }).verdict, expected, `seed ${seed}`);
     count[expected] += 1;
   }
@@ -70,7 +70,7 @@ test(`the checker agrees with a brute-force search on ${TINY_HISTORIES} tiny his
   assert.ok(count.illegal > TINY_HISTORIES / 5, `${count.illegal} illegal`);
 });
 
-const BUSY: Omit<RunOptions, 'weights'> = {
+const BUSY: Omit<RegisterSimulationOptions, 'weights'> = {
   operations: 400,
   clients: 8,
   unknownChance: 0.1,
@@ -82,7 +82,7 @@ const BUSY: Omit<RunOptions, 'weights'> = {
 test('the checker accepts every history of a correct atomic register', () => {
   for (let seed = 0; seed < 30; seed += 1) {
     for (const [shape, weight] of SHAPES.entries()) {
-      const { operations } = runRegister(new SimRandom(seed), { ...BUSY, weights: weight });
+      const { operations } = simulateRegister(new SimRandom(seed), { ...BUSY, weights: weight });
       assert.equal(checkRegister(operations).verdict, 'legal', `seed ${seed}, shape ${shape}`);
     }
   }
@@ -91,11 +91,11 @@ test('the checker accepts every history of a correct atomic register', () => {
 /**
  * Counts the runs that contain an injected fault (`mistaken`), and how many of those the checker rejects (`illegal`).
  */
-function caught(options: RunOptions): { illegal: number; mistaken: number } {
+function caught(options: RegisterSimulationOptions): { illegal: number; mistaken: number } {
   let illegal = 0;
   let mistaken = 0;
   for (let seed = 0; seed < 40; seed += 1) {
-    const { operations, mistakes } = runRegister(new SimRandom(seed), options);
+    const { operations, mistakes } = simulateRegister(new SimRandom(seed), options);
     const { verdict } = checkRegister(operations);
     if (mistakes === 0) assert.equal(verdict, 'legal', `seed ${seed}`);
     else mistaken += 1;
@@ -105,10 +105,10 @@ function caught(options: RunOptions): { illegal: number; mistaken: number } {
 }
 
 // A single client, so that no concurrent operation can hide an injected fault.
-const ALONE = { ...BUSY, operations: 60, clients: 1, unknownChance: 0, weights: weights(5, 5, 0, 0, 0) };
+const SINGLE_CLIENT = { ...BUSY, operations: 60, clients: 1, unknownChance: 0, weights: weights(5, 5, 0, 0, 0) };
 
 test('the checker detects every stale read of a single client', () => {
-  const { illegal, mistaken } = caught({ ...ALONE, staleReadChance: 0.05 });
+  const { illegal, mistaken } = caught({ ...SINGLE_CLIENT, staleReadChance: 0.05 });
   assert.ok(mistaken > 10);
   assert.equal(illegal, mistaken);
 });
@@ -119,12 +119,17 @@ test('the checker detects stale reads and lost writes among concurrent clients',
   assert.ok(caught({ ...BUSY, weights: weights(2, 1, 0, 5, 2), lostWriteChance: 0.2 }).illegal > 30);
 });
 
-const LARGE: Omit<RunOptions, 'weights'> = { ...BUSY, operations: 5000, clients: 30, latestEffectMs: 5000 };
+const LARGE: Omit<RegisterSimulationOptions, 'weights'> = {
+  ...BUSY,
+  operations: 5000,
+  clients: 30,
+  latestEffectMs: 5000,
+};
 
 test('checking 5,000 operations of 30 clients, 10 % of unknown outcome, takes at most one state each', () => {
   for (const pauseMs of [0.1, 5]) {
     for (const [shape, weight] of [...SHAPES, weights(1, 1, 0, 8, 0), weights(0, 1, 0, 10, 0)].entries()) {
-      const { operations } = runRegister(new SimRandom(shape), { ...LARGE, pauseMs, weights: weight });
+      const { operations } = simulateRegister(new SimRandom(shape), { ...LARGE, pauseMs, weights: weight });
       const { verdict, states } = checkRegister(operations);
       assert.equal(verdict, 'legal', `shape ${shape}`);
       assert.ok(states <= operations.length, `shape ${shape}: ${states} states`);
@@ -133,7 +138,7 @@ test('checking 5,000 operations of 30 clients, 10 % of unknown outcome, takes at
 });
 
 test('the checker detects a lost write at the end of 5,000 operations', () => {
-  const { operations } = runRegister(new SimRandom(1), { ...LARGE, weights: weights(3, 2, 1, 4, 0) });
+  const { operations } = simulateRegister(new SimRandom(1), { ...LARGE, weights: weights(3, 2, 1, 4, 0) });
   const last = operations.at(-1) as Operation;
   const atMs = Math.max(...operations.map(({ replied }) => replied?.atMs ?? 0));
   const after = (id: number, request: Operation['request'], reply: Reply): Operation => {

@@ -3,14 +3,14 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { checkRegister, type Explanation } from '../../src/checkers/linearizability.ts';
-import { isLegalByEveryOrder } from './every-order.ts';
+import { checkRegister, type ViolationExplanation } from '../../src/checkers/linearizability.ts';
+import { isLinearizableByBruteForce } from './brute-force.ts';
 import * as draft from './register-operations.ts';
-import type { Draft } from './register-operations.ts';
+import type { OperationSpec } from './register-operations.ts';
 
-const { read, write, erase, swap, exchange, unknown, rejected, conditionFailed, operationsOf } = draft;
+const { read, write, erase, swap, exchange, unknown, rejected, conditionFailed, buildHistory: operationsOf } = draft;
 
-const LEGAL: Readonly<Record<string, readonly Draft[]>> = {
+const LEGAL: Readonly<Record<string, readonly OperationSpec[]>> = {
   'an empty history': [],
   'a read of an absent key before any write': [read(undefined, 0, 1), write('1', 2, 3), read('1', 4, 5)],
   'a concurrent read of the old value': [write('1', 0, 1), write('2', 2, 9), read('1', 3, 4), read('2', 5, 6)],
@@ -54,7 +54,11 @@ const LEGAL: Readonly<Record<string, readonly Draft[]>> = {
     unknown(write('2', 2, 3)),
     conditionFailed(swap('1', '3', 4, 5)),
   ],
-  'two concurrent set-if-absent operations, of which one fails': [swap(undefined, '1', 0, 5), conditionFailed(swap(undefined, '2', 1, 4)), read('1', 6, 7)],
+  'two concurrent set-if-absent operations, of which one fails': [
+    swap(undefined, '1', 0, 5),
+    conditionFailed(swap(undefined, '2', 1, 4)),
+    read('1', 6, 7),
+  ],
   'a value deleted, created and deleted again': [
     write('1', 0, 1),
     erase(2, 3),
@@ -66,13 +70,26 @@ const LEGAL: Readonly<Record<string, readonly Draft[]>> = {
   'two writes in one millisecond, in recorded order': [write('1', 0, 0), write('2', 0, 0), read('2', 1, 1)],
 };
 
-const ILLEGAL: Readonly<Record<string, readonly Draft[]>> = {
+const ILLEGAL: Readonly<Record<string, readonly OperationSpec[]>> = {
   'a stale read': [write('1', 0, 1), write('2', 2, 3), read('1', 4, 5)],
-  'a read that is older than the read before it': [write('1', 0, 1), write('2', 2, 30), read('2', 3, 4), read('1', 5, 6)],
-  'a read that finds no value after an earlier read found one': [write('1', 0, 30), read('1', 3, 4), read(undefined, 5, 6)],
+  'a read that is older than the read before it': [
+    write('1', 0, 1),
+    write('2', 2, 30),
+    read('2', 3, 4),
+    read('1', 5, 6),
+  ],
+  'a read that finds no value after an earlier read found one': [
+    write('1', 0, 30),
+    read('1', 3, 4),
+    read(undefined, 5, 6),
+  ],
   'a lost write': [write('1', 0, 1), read(undefined, 2, 3)],
   'two compare-and-sets that replace one value': [write('1', 0, 1), swap('1', '2', 2, 9), swap('1', '3', 2, 9)],
-  'two read-modify-writes that replace one value': [write('1', 0, 1), exchange('1', '2', 2, 9), exchange('1', '3', 2, 9)],
+  'two read-modify-writes that replace one value': [
+    write('1', 0, 1),
+    exchange('1', '2', 2, 9),
+    exchange('1', '3', 2, 9),
+  ],
   'a compare-and-set that is applied twice': [
     write('1', 0, 1),
     swap('1', '2', 2, 3),
@@ -80,7 +97,13 @@ const ILLEGAL: Readonly<Record<string, readonly Draft[]>> = {
     read('3', 6, 7),
     read('2', 8, 9),
   ],
-  'a delete that is applied twice': [write('1', 0, 1), erase(2, 3), write('2', 4, 5), read('2', 6, 7), read(undefined, 8, 9)],
+  'a delete that is applied twice': [
+    write('1', 0, 1),
+    erase(2, 3),
+    write('2', 4, 5),
+    read('2', 6, 7),
+    read(undefined, 8, 9),
+  ],
   'an unanswered write that is read and then disappears': [
     write('1', 0, 1),
     unknown(write('2', 2, 3)),
@@ -126,7 +149,7 @@ describe('the checker accepts as linearizable', () => {
   for (const [name, drafts] of Object.entries(LEGAL)) {
     test(name, () => {
       assert.equal(checkRegister(operationsOf(drafts)).verdict, 'legal');
-      assert.ok(isLegalByEveryOrder(operationsOf(drafts)));
+      assert.ok(isLinearizableByBruteForce(operationsOf(drafts)));
     });
   }
 
@@ -141,12 +164,12 @@ describe('the checker rejects as not linearizable', () => {
   for (const [name, drafts] of Object.entries(ILLEGAL)) {
     test(name, () => {
       assert.equal(checkRegister(operationsOf(drafts)).verdict, 'illegal');
-      assert.ok(!isLegalByEveryOrder(operationsOf(drafts)));
+      assert.ok(!isLinearizableByBruteForce(operationsOf(drafts)));
     });
   }
 });
 
-function explanationOf(drafts: readonly Draft[]): Explanation {
+function explanationOf(drafts: readonly OperationSpec[]): ViolationExplanation {
   const judged = checkRegister(operationsOf(drafts));
   assert.ok(judged.verdict === 'illegal');
   return judged.explanation;
@@ -178,13 +201,16 @@ describe('the explanation of a violation', () => {
   });
 
   test('names both compare-and-sets that replaced the same value', () => {
-    assert.match(explanationOf(ILLEGAL['two compare-and-sets that replace one value'] ?? []).text, /#1 and #2 each found/);
+    assert.match(
+      explanationOf(ILLEGAL['two compare-and-sets that replace one value'] ?? []).text,
+      /#1 and #2 each found/,
+    );
   });
 });
 
 describe('limits and invalid input', () => {
   test('a search that exceeds its limits returns undecided', () => {
-    const limits = { mostStates: 1, mostMemory: 1 };
+    const limits = { maxStates: 1, maxMemory: 1 };
     for (const name of ['a chain of compare-and-sets', 'a value deleted, created and deleted again']) {
       const drafts = [...(LEGAL[name] ?? []), write('x', 90, 91), write('y', 92, 93)];
       assert.equal(checkRegister(operationsOf(drafts), { limits }).verdict, 'undecided');

@@ -3,10 +3,10 @@
  * its reply. An operation with an unknown outcome may also take effect later, or never. Stale reads and lost writes can
  * be injected.
  */
-import type { Operation, Reply, Request, Value } from '../../src/checkers/history.ts';
+import type { Operation, Reply, Request, RegisterValue } from '../../src/checkers/history.ts';
 import type { SimRandom } from '../../src/random.ts';
 
-export interface RunOptions {
+export interface RegisterSimulationOptions {
   readonly operations: number;
   readonly clients: number;
   readonly unknownChance: number;
@@ -34,10 +34,13 @@ interface Pending {
 }
 
 /** Runs the simulation. Returns the operations in invocation order, and the number of injected faults. */
-export function runRegister(random: SimRandom, options: RunOptions): { operations: Operation[]; mistakes: number } {
+export function simulateRegister(
+  random: SimRandom,
+  options: RegisterSimulationOptions,
+): { operations: Operation[]; mistakes: number } {
   const pending = drawRequests(random, options);
   const replies = new Map<number, Reply>();
-  const values: Value[] = [undefined];
+  const values: RegisterValue[] = [undefined];
   let mistakes = 0;
   const inOrder = pending.filter(({ effectMs }) => effectMs !== undefined);
   inOrder.sort((a, b) => (a.effectMs as number) - (b.effectMs as number));
@@ -68,10 +71,10 @@ export function runRegister(random: SimRandom, options: RunOptions): { operation
   return { operations, mistakes };
 }
 
-function drawRequests(random: SimRandom, options: RunOptions): Pending[] {
+function drawRequests(random: SimRandom, options: RegisterSimulationOptions): Pending[] {
   const nextMs = Array.from({ length: options.clients }, () => random.fraction() * options.pauseMs);
   const kinds = Object.entries(options.weights).flatMap(([kind, weight]) => Array<string>(weight).fill(kind));
-  const known: Value[] = [undefined];
+  const known: RegisterValue[] = [undefined];
   return Array.from({ length: options.operations }, (_, id) => {
     const client = nextMs.indexOf(Math.min(...nextMs));
     const from = nextMs[client] as number;
@@ -87,7 +90,7 @@ function drawRequests(random: SimRandom, options: RunOptions): Pending[] {
   });
 }
 
-function requestOf(kind: Request['kind'], value: string, known: readonly Value[], random: SimRandom): Request {
+function requestOf(kind: Request['kind'], value: string, known: readonly RegisterValue[], random: SimRandom): Request {
   switch (kind) {
     case 'read':
     case 'delete':
@@ -102,7 +105,7 @@ function requestOf(kind: Request['kind'], value: string, known: readonly Value[]
   }
 }
 
-function effectOf(request: Request, state: Value): { reply: Reply; writes: boolean; state: Value } {
+function effectOf(request: Request, state: RegisterValue): { reply: Reply; writes: boolean; state: RegisterValue } {
   const applied: Reply = { outcome: 'applied' };
   switch (request.kind) {
     case 'read':

@@ -4,13 +4,13 @@ import { test, type TestContext } from 'node:test';
 import { Elections } from '@torc/cluster/replication/election/elections';
 import { Leadership } from '@torc/cluster/leadership';
 import { Keyspace } from '@torc/node/store/keyspace';
-import { WeakCommand } from '@torc/node/hints/weak-command';
-import { HintRecords } from '@torc/node/replication/copies/hint-records';
-import { EngineCopies } from '@torc/node/replication/engine-copies';
+import { LeaderlessCommand } from '@torc/node/hints/leaderless-command';
+import { HintRecords } from '@torc/node/replication/replica-store/hint-records';
+import { EngineReplicaStore } from '@torc/node/replication/engine-replica-store';
 import { RingScan } from '@torc/node/scan/ring-scan';
 import { ClusterRun } from '../../src/cluster/cluster-run.ts';
 import type { FaultKind } from '../../src/cluster/fault-plan.ts';
-import { drawPlan } from '../../src/cluster/plan-draw.ts';
+import { generatePlan } from '../../src/cluster/plan-generator.ts';
 import type { ClientPlan, ClusterPlan } from '../../src/cluster/plan.ts';
 
 const MAX_SEEDS = 60;
@@ -31,7 +31,7 @@ const BUGS: readonly Bug[] = [
     name: 'a leader drops hints',
     verdict: /key 0.*\[last .* misses/,
     levels: ['one'],
-    plant: (mock) => mock.method(EngineCopies.prototype, 'merge', () => 'had'),
+    plant: (mock) => mock.method(EngineReplicaStore.prototype, 'merge', () => 'had'),
   },
   {
     name: 'reads ignore hints',
@@ -64,7 +64,7 @@ const BUGS: readonly Bug[] = [
     verdict: /quorum .* enough nodes were reachable/,
     levels: ['quorum'],
     fault: ['cut', 9000, 60_000],
-    plant: (mock) => mock.method(WeakCommand.prototype, 'begin', nothing),
+    plant: (mock) => mock.method(LeaderlessCommand.prototype, 'begin', nothing),
   },
   {
     name: 'a scan ends early',
@@ -76,7 +76,7 @@ const BUGS: readonly Bug[] = [
     name: 'followers store nothing',
     verdict: /replicas differ/,
     levels: ['strict'],
-    plant: (mock) => mock.method(EngineCopies.prototype, 'putAll', nothing),
+    plant: (mock) => mock.method(EngineReplicaStore.prototype, 'putAll', nothing),
   },
   {
     name: 'delivered hints are never removed',
@@ -93,7 +93,7 @@ const BUGS: readonly Bug[] = [
 ];
 
 function planFor({ levels, fault }: Bug, seed: number): ClusterPlan {
-  const plan = drawPlan({ seed, operations: 240, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
+  const plan = generatePlan({ seed, operations: 240, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
   const { members, copies } = plan.shape;
   const clients = plan.workload.clients.map((client) => ({ ...client, reads: levels, writes: levels, hurry: 0 }));
   const [kind = 'reset', lastsMs = 0, everyMs = 0] = fault ?? [];

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { ClusterRun } from '../../src/cluster/cluster-run.ts';
-import { drawPlan } from '../../src/cluster/plan-draw.ts';
-import { planOf, planOperations } from '../../src/cluster/plan.ts';
+import { generatePlan } from '../../src/cluster/plan-generator.ts';
+import { parsePlan, countOperations } from '../../src/cluster/plan.ts';
 import { runSeed } from '../../src/cluster/seed-run.ts';
 
 /** Random unless `TORC_SEED` is set. The test runner in `tools/check` sets it. */
@@ -16,7 +16,7 @@ const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() *
 test('a run with dense traffic and faults has no violation, and reaches the minimum activity', async (t) => {
   t.diagnostic(`seed ${FIRST_SEED}`);
   // Use more faults than the default, because some of them are scheduled after the last operation.
-  const run = await runSeed(drawPlan({ seed: FIRST_SEED, pace: 'dense', faults: 40 }));
+  const run = await runSeed(generatePlan({ seed: FIRST_SEED, pace: 'dense', faults: 40 }));
   const where = `TORC_SEED=${FIRST_SEED} repeats it`;
   assert.deepEqual(run.violations, [], where);
   assert.deepEqual(run.lacks, [], where);
@@ -31,9 +31,9 @@ test('the same seed gives an identical result and trace hash, and another seed a
 });
 
 test('a plan produces the same run after a round trip through JSON', async () => {
-  const plan = drawPlan({ seed: FIRST_SEED, operations: 200, faults: 8, pace: 'dense' });
-  assert.ok(planOperations(plan) >= 200);
-  const stored = planOf(JSON.parse(JSON.stringify(plan)));
+  const plan = generatePlan({ seed: FIRST_SEED, operations: 200, faults: 8, pace: 'dense' });
+  assert.ok(countOperations(plan) >= 200);
+  const stored = parsePlan(JSON.parse(JSON.stringify(plan)));
   assert.deepEqual(stored, plan);
   assert.equal((await new ClusterRun({ plan: stored }).run()).hash, (await new ClusterRun({ plan }).run()).hash);
 });

@@ -1,11 +1,11 @@
 /** Tests the linearizability check for collections on small histories. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findOrder, type Transaction } from '../../src/cluster/collections/find-order.ts';
-import type { Result } from '../../src/cluster/collections/model/keys.ts';
+import { findLinearization, type Transaction } from '../../src/cluster/collections/find-order.ts';
+import type { ModelReply } from '../../src/cluster/collections/model/keyspace.ts';
 
 /** Without a result, the outcome is unknown. */
-function call(from: number, to: number, command: string, ...results: Result[]): Transaction {
+function call(from: number, to: number, command: string, ...results: ModelReply[]): Transaction {
   const invoked = { atMs: from, sequence: from };
   const replied = { atMs: to, sequence: to };
   return {
@@ -17,7 +17,7 @@ function call(from: number, to: number, command: string, ...results: Result[]): 
   };
 }
 
-const verdictOf = (...history: Transaction[]): string => findOrder(history).verdict;
+const verdictOf = (...history: Transaction[]): string => findLinearization(history).verdict;
 
 test('concurrent commands may be linearized in either order, sequential ones only in real-time order', () => {
   assert.equal(verdictOf(call(1, 4, 'RPUSH k a', 2), call(2, 3, 'RPUSH k b', 1)), 'legal');
@@ -41,5 +41,5 @@ test('the model lets a key disappear only if it has an expiry, and never lets it
 
 test('the search returns undecided for a history that exceeds its state limit', () => {
   const pushes = Array.from({ length: 12 }, (_, n) => call(n, 20 + n, `RPUSH k e${n}`));
-  assert.equal(findOrder([...pushes, call(40, 41, 'LRANGE k', ['never pushed'])], 100).verdict, 'undecided');
+  assert.equal(findLinearization([...pushes, call(40, 41, 'LRANGE k', ['never pushed'])], 100).verdict, 'undecided');
 });

@@ -4,14 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodesOf, Story } from './story.ts';
+import { nodesInDc, TestCluster } from './test-cluster.ts';
 
 test('a forwarded write at level all waits for a slow replica, also after an idle while', async () => {
-  const story = await Story.start({ seed: 'idle', members: nodesOf('a', 3), copies: 3 });
-  const [, asked = '', slow = ''] = story.replicas('k');
-  await story.write(asked, 'k', 'first', 'all');
-  await story.world.pass(30_000);
-  story.sim(slow).clock.block(300);
-  const answer = story.sim(asked).ask({ kind: 'write', db: 0, key: 'k', value: 'v', level: 'all', isPlain: true }, 450);
-  assert.equal((await story.world.settle(answer)).outcome, 'applied');
+  const cluster = await TestCluster.start({ seed: 'idle', members: nodesInDc('a', 3), replicaCount: 3 });
+  const [, asked = '', slow = ''] = cluster.replicas('k');
+  await cluster.write(asked, 'k', 'first', 'all');
+  await cluster.world.pass(30_000);
+  cluster.sim(slow).clock.block(300);
+  const answer = cluster
+    .sim(asked)
+    .ask({ kind: 'write', db: 0, key: 'k', value: 'v', level: 'all', isPlain: true }, 450);
+  assert.equal((await cluster.world.settle(answer)).outcome, 'applied');
 });

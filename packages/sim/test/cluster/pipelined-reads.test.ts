@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RoutedRequest } from '@torc/node/request';
-import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
-import { askAt } from '../../src/bugs/list-client.ts';
-import { textOf } from '../../src/cluster/buckets.ts';
+import { sendPipeline } from '../../src/workloads/list-client.ts';
+import { bytesToText } from '../../src/cluster/buckets.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { memberAt, startRing, until } from '../collections/list-ring.ts';
@@ -18,7 +18,7 @@ interface Ring {
 
 async function ringWithKey(): Promise<Ring> {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0, cruelty: 0 });
-  await askAt(world, memberAt(world, 0), 'SET key old');
+  await sendPipeline(world, memberAt(world, 0), 'SET key old');
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
   return { world, leader, follower: world.members.find((member) => member !== leader) ?? assert.fail() };
 }
@@ -36,18 +36,18 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
   const load = t.mock.method(engine, 'load');
   load.mock.mockImplementationOnce(() => new Promise((resolve) => (endLoad = resolve)));
   t.mock.method(engine, 'read').mock.mockImplementationOnce(() => {
-    throw NEEDS_LOAD;
+    throw NEEDS_DISK_ERROR;
   });
   for (const line of lines) connection.send(commandBytes(line.split(' ')));
   await until(world, 'a read waits for the disk', () => load.mock.callCount() > 0, 10);
   await world.pass(50);
-  assert.deepEqual(await askAt(world, leader, 'SET key new'), ['OK']);
+  assert.deepEqual(await sendPipeline(world, leader, 'SET key new'), ['OK']);
   endLoad();
   await until(world, 'all replies', () => connection.received.length === 1 + lines.length);
   const replies = connection.received.slice(1).flat();
   return replies
     .filter((reply) => reply instanceof Uint8Array)
-    .map(textOf)
+    .map(bytesToText)
     .filter((reply) => reply === 'old' || reply === 'new');
 }
 
@@ -68,13 +68,13 @@ test('pipelined reads of one key are forwarded concurrently', async (t) => {
   const { router } = follower.running;
   const run = router.run.bind(router);
   const sent: RoutedRequest[] = [];
-  let mostCount = 0;
+  let maxCount = 0;
   t.mock.method(router, 'run', (request: RoutedRequest) => {
     sent.push(request);
-    mostCount = Math.max(mostCount, sent.filter(({ isOver }) => !isOver).length);
+    maxCount = Math.max(maxCount, sent.filter(({ isFinished: isOver }) => !isOver).length);
     run(request);
   });
   const lines = Array.from({ length: 40 }, (_, at) => (at % 2 === 0 ? 'GET key' : 'TORC.GET key'));
-  assert.equal((await askAt(world, follower, ...lines)).length, lines.length);
-  assert.ok(mostCount >= 20, `${mostCount} reads at once`);
+  assert.equal((await sendPipeline(world, follower, ...lines)).length, lines.length);
+  assert.ok(maxCount >= 20, `${maxCount} reads at once`);
 });

@@ -1,13 +1,13 @@
 /** A connection's commands for one leader travel together, and keep their order through pauses and failovers. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { PIPELINES } from '@torc/base/ports/transport';
+import { FEATURE_PIPELINES } from '@torc/base/ports/transport';
 import { sha1Hex } from '@torc/base/sha1';
-import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
+import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
-import { askAt, replyText } from '../../src/bugs/list-client.ts';
-import { TWO_LAYOUTS, UNSHARDED_DB } from '../../src/bugs/pipelining-ring.ts';
-import { smallRing } from '../../src/bugs/small-ring.ts';
+import { sendPipeline, replyText } from '../../src/workloads/list-client.ts';
+import { SHARDED_AND_UNSHARDED_DBS, UNSHARDED_DB } from '../../src/workloads/pipeline-ordering.ts';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { RawConnection } from '../../src/cluster/raw-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -39,11 +39,11 @@ class Ring {
   }
 
   static async start(db: number, lacks: readonly string[] = []): Promise<Ring> {
-    const { world } = smallRing(1, 'pipelines', {
+    const { world } = createSmallRing(1, 'pipelines', {
       racks: ['r', 'r', 'r'],
       partitionBits: 0,
       cruelty: 0,
-      ...TWO_LAYOUTS,
+      ...SHARDED_AND_UNSHARDED_DBS,
     });
     const engineOptions = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22, segmentBytes: 2 ** 20 };
     for (const member of world.members) Object.assign(member, { lacks, engineOptions });
@@ -74,7 +74,7 @@ class Ring {
 
   /** Sends commands on a new connection. */
   async askAt(member: SimMember, ...lines: string[]): Promise<string[]> {
-    return (await askAt(this.world, member, `SELECT ${this.#db}`, ...lines)).slice(1);
+    return (await sendPipeline(this.world, member, `SELECT ${this.#db}`, ...lines)).slice(1);
   }
 
   /** Makes the leader's next read of a record wait for the disk, until the returned function is called. */
@@ -84,7 +84,7 @@ class Ring {
     const loaded = new Promise<void>((resolve) => (endRead = resolve));
     t.mock.method(engine, 'load').mock.mockImplementationOnce(() => loaded);
     t.mock.method(engine, 'read').mock.mockImplementationOnce(() => {
-      throw NEEDS_LOAD;
+      throw NEEDS_DISK_ERROR;
     });
     return endRead;
   }
@@ -155,7 +155,7 @@ test('reads and writes of different keys in an unsharded database share one comm
 
 for (const [what, lacks] of [
   ['', []],
-  [', also on a leader of an earlier release', [PIPELINES]],
+  [', also on a leader of an earlier release', [FEATURE_PIPELINES]],
 ] as const) {
   test(`a write does not overtake a command on another key that waits for the disk${what}`, async (t) => {
     const ring = await Ring.start(UNSHARDED_DB, lacks);
@@ -169,7 +169,7 @@ for (const [what, lacks] of [
 }
 
 test('a leader of an earlier release is forwarded one pipelined command at a time', async (t) => {
-  const ring = await Ring.start(0, [PIPELINES]);
+  const ring = await Ring.start(0, [FEATURE_PIPELINES]);
   const appends = countAppends(t, ring);
   assert.deepEqual(await ring.ask(...times(5, () => 'INCR key')), ['1', '2', '3', '4', '5']);
   assert.equal(appends(), 5);
@@ -180,7 +180,7 @@ test('a pipelined write to another database waits for an earlier command in an u
   const endRead = ring.pauseNextRead(t);
   ring.send('INCR first', 'SELECT 0', 'SET second yes');
   await ring.world.pass(100);
-  assert.deepEqual(await askAt(ring.world, ring.third, 'GET second'), ['null']);
+  assert.deepEqual(await sendPipeline(ring.world, ring.third, 'GET second'), ['null']);
   endRead();
   assert.deepEqual(await ring.replies(), ['1', 'OK', 'OK']);
 });
@@ -221,7 +221,7 @@ test('the timeout of a pipelined command restarts when the command before it suc
   read.mock.mockImplementation(() => {
     isLoaded = !isLoaded;
     if (isLoaded) return false;
-    throw NEEDS_LOAD;
+    throw NEEDS_DISK_ERROR;
   });
   const beganMs = ring.world.scheduler.nowMs();
   assert.deepEqual(

@@ -4,122 +4,127 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
-import type { Level } from '@torc/base/level';
+import { ringPositionOf } from '@torc/base/position';
+import type { Level } from '@torc/base/consistency-level';
 import type { RingScan } from '@torc/node/scan/ring-scan';
 import type { SimRequest } from '../../src/cluster/requests.ts';
-import { LATEST, nodesOf, Story } from './story.ts';
+import { LWW_DB, nodesInDc, TestCluster } from './test-cluster.ts';
 
 interface Scanned {
   readonly keys: readonly string[];
   readonly pages: number;
-  readonly most: number;
+  readonly maxPageKeys: number;
 }
 
-async function scanAll(story: Story, ids: readonly string[], count: number, level: Level = 'quorum'): Promise<Scanned> {
+async function scanAll(
+  cluster: TestCluster,
+  ids: readonly string[],
+  count: number,
+  level: Level = 'quorum',
+): Promise<Scanned> {
   const keys: string[] = [];
   let cursor = 0;
-  let most = 0;
+  let maxPageKeys = 0;
   for (let pages = 1; pages < 2000; pages += 1) {
     const id = ids[pages % ids.length] as string;
-    const ask = { bucket: LATEST, cursor, count, level, deadlineMs: story.sim(id).clock.monotonicMs() + 2500 };
-    const page = await story.world.settle(story.node(id).scans.page(ask));
+    const ask = { bucket: LWW_DB, cursor, count, level, deadlineMs: cluster.sim(id).clock.monotonicMs() + 2500 };
+    const page = await cluster.world.settle(cluster.node(id).scans.page(ask));
     assert.ok(page.outcome === 'scanned', JSON.stringify(page));
     assert.ok(Number.isSafeInteger(page.cursor) && page.cursor >= 0);
     keys.push(...page.keys.map((key) => String.fromCharCode(...key)));
-    most = Math.max(most, page.keys.length);
+    maxPageKeys = Math.max(maxPageKeys, page.keys.length);
     cursor = page.cursor;
-    if (cursor === 0) return { keys, pages, most };
+    if (cursor === 0) return { keys, pages, maxPageKeys };
   }
   throw new Error('a scan does not end');
 }
 
-function ring(seed: string, partitionBits = 3): Promise<Story> {
-  return Story.start({ seed, members: nodesOf('a', 4), copies: 3, partitionBits });
+function ring(seed: string, partitionBits = 3): Promise<TestCluster> {
+  return TestCluster.start({ seed, members: nodesInDc('a', 4), replicaCount: 3, partitionBits });
 }
 
-async function writeAll(story: Story, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
+async function writeAll(cluster: TestCluster, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
   // Few at a time: a simulated node has memory for a few dozen writes.
   for (let at = 0; at < names.length; at += 20) {
-    const writes = names.slice(at, at + 20).map((name) => story.writing('a1', name, 'value', 'strict', more));
-    for (const { outcome, code } of await story.world.settle(Promise.all(writes)))
+    const writes = names.slice(at, at + 20).map((name) => cluster.startWrite('a1', name, 'value', 'strict', more));
+    for (const { outcome, code } of await cluster.world.settle(Promise.all(writes)))
       assert.equal(outcome, 'applied', code);
   }
 }
 
 test('a scan of an idle ring returns every key once, at any page size, with pages from all nodes', async () => {
-  const story = await ring('still');
+  const cluster = await ring('still');
   const names = Array.from({ length: 150 }, (_, n) => `key ${n}`);
   names.push(...Array.from({ length: 150 }, (_, n) => `{tag}${n}`), '', '{', '__proto__');
-  await writeAll(story, names);
+  await writeAll(cluster, names);
   for (const count of [1, 7, 100, 4096]) {
-    const { keys } = await scanAll(story, ['a1', 'a2', 'a3', 'a4'], count);
+    const { keys } = await scanAll(cluster, ['a1', 'a2', 'a3', 'a4'], count);
     assert.deepEqual([...keys].sort(), [...names].sort(), `pages of ${count}`);
   }
 });
 
 test('a scan pages through one large hash tag, with a cursor that is valid on every node', async () => {
-  const story = await ring('large tag');
+  const cluster = await ring('large tag');
   const names = Array.from({ length: 2500 }, (_, n) => `{user:1}${n}`);
-  const [first] = names.map((name) => positionOf(asciiBytes(name), 0, name.length));
-  assert.ok(names.every((name) => positionOf(asciiBytes(name), 0, name.length) === first));
-  await writeAll(story, names);
-  const { keys, pages, most } = await scanAll(story, ['a1', 'a2', 'a3', 'a4'], 10);
+  const [first] = names.map((name) => ringPositionOf(asciiBytes(name), 0, name.length));
+  assert.ok(names.every((name) => ringPositionOf(asciiBytes(name), 0, name.length) === first));
+  await writeAll(cluster, names);
+  const { keys, pages, maxPageKeys } = await scanAll(cluster, ['a1', 'a2', 'a3', 'a4'], 10);
   assert.deepEqual([...keys].sort(), [...names].sort());
-  assert.ok(pages >= 3 && most <= 2 * 1024, `${pages} pages, of ${most} keys at most`);
+  assert.ok(pages >= 3 && maxPageKeys <= 2 * 1024, `${pages} pages, of ${maxPageKeys} keys at most`);
 });
 
 test('after a replica was isolated, a scan omits deleted and expired keys and returns new ones', async () => {
-  const story = await ring('deleted', 1);
+  const cluster = await ring('deleted', 1);
   const names = Array.from({ length: 240 }, (_, n) => `key ${n}`);
   const fresh = Array.from({ length: 120 }, (_, n) => `fresh ${n}`);
-  await writeAll(story, names, { level: 'all' });
-  const cut = story.world.network.isolate([story.sim('a2').host]);
-  await story.world.pass(1500);
-  await writeAll(story, names.slice(0, 90), { value: undefined });
-  await writeAll(story, names.slice(90, 120), { expiresAtMs: story.node('a1').node.wallMs() + 1000 });
-  await writeAll(story, fresh);
+  await writeAll(cluster, names, { level: 'all' });
+  const cut = cluster.world.network.isolate([cluster.sim('a2').host]);
+  await cluster.world.pass(1500);
+  await writeAll(cluster, names.slice(0, 90), { value: undefined });
+  await writeAll(cluster, names.slice(90, 120), { expiresAtMs: cluster.node('a1').node.wallMs() + 1000 });
+  await writeAll(cluster, fresh);
   cut.heal();
-  await story.world.pass(3000);
+  await cluster.world.pass(3000);
   const expected = [...names.slice(120), ...fresh].sort();
   for (const count of [5, 40]) {
-    const { keys } = await scanAll(story, ['a2', 'a1'], count);
+    const { keys } = await scanAll(cluster, ['a2', 'a1'], count);
     assert.deepEqual([...new Set(keys)].sort(), expected);
   }
 });
 
 test('a scan is rejected for an invalid cursor, database or level, and without enough replicas', async () => {
-  const story = await ring('rejected');
-  await writeAll(story, ['a', 'b', 'c']);
-  const ask = { bucket: LATEST, count: 10, level: 'quorum' as const };
+  const cluster = await ring('rejected');
+  await writeAll(cluster, ['a', 'b', 'c']);
+  const ask = { bucket: LWW_DB, count: 10, level: 'quorum' as const };
   const at = async (cursor: number, more: object = {}): Promise<string> => {
-    const deadlineMs = story.sim('a1').clock.monotonicMs() + 2500;
-    const page = await story.world.settle(story.node('a1').scans.page({ ...ask, cursor, deadlineMs, ...more }));
+    const deadlineMs = cluster.sim('a1').clock.monotonicMs() + 2500;
+    const page = await cluster.world.settle(cluster.node('a1').scans.page({ ...ask, cursor, deadlineMs, ...more }));
     return page.outcome === 'rejected' ? page.code : page.outcome;
   };
   assert.equal(await at(-1), 'bad-cursor');
   assert.equal(await at(2 ** 53), 'bad-cursor');
   assert.equal(await at(0, { bucket: 7 }), 'no-bucket');
   assert.equal(await at(0, { level: 9 }), 'level-impossible');
-  story.world.network.isolate([story.sim('a1').host]);
-  await story.world.pass(1500);
+  cluster.world.network.isolate([cluster.sim('a1').host]);
+  await cluster.world.pass(1500);
   assert.equal(await at(0, { level: 'strict' }), 'unavailable');
 });
 
 test('a scan that hits corruption in a large hash tag on its only replica fails instead of looping', async () => {
-  const story = await Story.start({ seed: 'tag', members: nodesOf('a', 1), copies: 1 });
+  const cluster = await TestCluster.start({ seed: 'tag', members: nodesInDc('a', 1), replicaCount: 1 });
   await writeAll(
-    story,
+    cluster,
     Array.from({ length: 1200 }, (_, n) => `{tag}${n}`),
   );
-  const { clock, disk } = story.sim('a1');
+  const { clock, disk } = cluster.sim('a1');
   const pageAt = (cursor: number): ReturnType<RingScan['page']> => {
     const deadlineMs = clock.monotonicMs() + 2500;
-    return story.world.settle(
-      story.node('a1').scans.page({ bucket: LATEST, cursor, count: 10, level: 'one', deadlineMs }),
+    return cluster.world.settle(
+      cluster.node('a1').scans.page({ bucket: LWW_DB, cursor, count: 10, level: 'one', deadlineMs }),
     );
   };
-  await story.world.pass(3000);
+  await cluster.world.pass(3000);
   const first = await pageAt(0);
   assert.ok(first.outcome === 'scanned' && first.cursor !== 0 && first.keys.length < 1200);
   for (const { path, sizeBytes } of disk.inspect()) if (/^table-\d+$/.test(path)) disk.flipBit(path, sizeBytes >> 2, 0);

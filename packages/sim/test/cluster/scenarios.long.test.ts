@@ -1,16 +1,16 @@
 /** Tests that the scenarios meet their expectations, and that a wrong expectation is reported. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planOf } from '../../src/cluster/plan.ts';
+import { parsePlan } from '../../src/cluster/plan.ts';
 import { runScenario } from '../../src/cluster/scenario-run.ts';
-import { dcLoss } from '../../src/cluster/scenarios/dc-loss.ts';
+import { DC_LOSS_SCENARIO } from '../../src/cluster/scenarios/dc-loss.ts';
 
 test('during the loss of a data centre, local_quorum works, each_quorum writes fail, and nothing is lost', async () => {
   // Use a quarter of the load. `npm run sim -- --scenario dc-loss` runs the full load.
-  const workload = { ...dcLoss.plan.workload, pace: { pauseMs: 3400, burst: 0, everyMs: 0 } };
+  const workload = { ...DC_LOSS_SCENARIO.plan.workload, pace: { pauseMs: 3400, burst: 0, everyMs: 0 } };
   const clients = workload.clients.map((client) => ({ ...client, operations: client.operations / 4 }));
-  const plan = planOf(JSON.parse(JSON.stringify({ ...dcLoss.plan, workload: { ...workload, clients } })));
-  const { rows, violations } = await runScenario({ ...dcLoss, plan });
+  const plan = parsePlan(JSON.parse(JSON.stringify({ ...DC_LOSS_SCENARIO.plan, workload: { ...workload, clients } })));
+  const { rows, violations } = await runScenario({ ...DC_LOSS_SCENARIO, plan });
   assert.deepEqual(violations, []);
   assert.ok(!rows.some(({ phase, dc }) => phase === 'during' && dc === 'd1'), 'its own clients found nobody');
   // Check the results directly too: during the outage, each_quorum writes were attempted and none succeeded.
@@ -21,12 +21,12 @@ test('during the loss of a data centre, local_quorum works, each_quorum writes f
 });
 
 test('a scenario reports an unmet expectation as a violation', async () => {
-  const clients = dcLoss.plan.workload.clients.map((client) => ({ ...client, operations: 5 }));
-  const wrong = { phase: 'before', dc: 'd2', kind: 'write', level: 'local_quorum', mostApplied: 0 } as const;
-  const none = { phase: 'after', dc: 'd2', kind: 'write', level: 'local_quorum', leastApplied: 0.5 } as const;
+  const clients = DC_LOSS_SCENARIO.plan.workload.clients.map((client) => ({ ...client, operations: 5 }));
+  const wrong = { phase: 'before', dc: 'd2', kind: 'write', level: 'local_quorum', maxApplied: 0 } as const;
+  const none = { phase: 'after', dc: 'd2', kind: 'write', level: 'local_quorum', minApplied: 0.5 } as const;
   const { violations } = await runScenario({
-    ...dcLoss,
-    plan: { ...dcLoss.plan, faults: [], workload: { ...dcLoss.plan.workload, clients } },
+    ...DC_LOSS_SCENARIO,
+    plan: { ...DC_LOSS_SCENARIO.plan, faults: [], workload: { ...DC_LOSS_SCENARIO.plan.workload, clients } },
     expects: [wrong, none],
   });
   assert.equal(violations.length, 2, violations.join('\n'));

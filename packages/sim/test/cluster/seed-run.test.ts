@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterRunResult } from '../../src/cluster/cluster-run.ts';
-import { drawPlan } from '../../src/cluster/plan-draw.ts';
-import { RunTotals, type TotalsData } from '../../src/cluster/run-totals.ts';
-import { lacksOf, runSeed } from '../../src/cluster/seed-run.ts';
+import { generatePlan } from '../../src/cluster/plan-generator.ts';
+import { RunTotals, type RunTotalsJson } from '../../src/cluster/run-totals.ts';
+import { unmetActivityMinimums, runSeed } from '../../src/cluster/seed-run.ts';
 
 const ENOUGH: ClusterRunResult = {
   violations: [],
@@ -25,7 +25,7 @@ const ENOUGH: ClusterRunResult = {
 };
 
 test('a run with too little activity lists each minimum that it missed', () => {
-  assert.deepEqual(lacksOf(ENOUGH), []);
+  assert.deepEqual(unmetActivityMinimums(ENOUGH), []);
   const lacking: readonly [Partial<ClusterRunResult>, RegExp][] = [
     [{ nodes: 2 }, /2 nodes/],
     [{ partitions: 4 }, /4 partitions/],
@@ -37,7 +37,7 @@ test('a run with too little activity lists each minimum that it missed', () => {
     [{ reached: new Map([['compacted-a-tier', 1]]) }, /flushes/],
   ];
   for (const [change, what] of lacking) {
-    const lacks = lacksOf({ ...ENOUGH, ...change });
+    const lacks = unmetActivityMinimums({ ...ENOUGH, ...change });
     assert.equal(lacks.length, 1, lacks.join());
     assert.match(lacks[0] as string, what);
   }
@@ -47,7 +47,7 @@ test('every fifth seed runs twice, and a different trace hash is a violation', a
   for (const seed of [4, 5]) {
     let runs = 0;
     const run = (): Promise<ClusterRunResult> => Promise.resolve({ ...ENOUGH, hash: `hash ${(runs += 1)}` });
-    const result = await runSeed(drawPlan({ seed }), { run });
+    const result = await runSeed(generatePlan({ seed }), { run });
     assert.equal(runs, seed === 5 ? 2 : 1);
     assert.equal(result.violations.length, seed === 5 ? 1 : 0);
     if (seed === 5) assert.match(result.violations[0] as string, /two runs.*hash 1, then hash 2/);
@@ -56,7 +56,7 @@ test('every fifth seed runs twice, and a different trace hash is a violation', a
 
 test('an exception in a run is reported as a violation of its seed, and is not rethrown', async () => {
   const run = (): Promise<never> => Promise.reject(new TypeError('of nothing'));
-  const { seed, violations, lacks } = await runSeed(drawPlan({ seed: 7 }), { run });
+  const { seed, violations, lacks } = await runSeed(generatePlan({ seed: 7 }), { run });
   assert.equal(seed, 7);
   assert.match(violations.join(), /the run crashed: TypeError: of nothing/);
   assert.notDeepEqual(lacks, []);
@@ -66,10 +66,10 @@ test('the totals of several runs can be merged, also after a round trip through 
   const run = (): Promise<ClusterRunResult> => Promise.resolve(ENOUGH);
   const short = (): Promise<ClusterRunResult> => Promise.resolve({ ...ENOUGH, nodes: 1, violations: ['lost', 'more'] });
   const totals = new RunTotals();
-  totals.add(await runSeed(drawPlan({ seed: 5 }), { run }));
+  totals.add(await runSeed(generatePlan({ seed: 5 }), { run }));
   const others = new RunTotals();
-  others.add(await runSeed(drawPlan({ seed: 6 }), { run: short }));
-  totals.merge(JSON.parse(JSON.stringify(others.data)) as TotalsData);
+  others.add(await runSeed(generatePlan({ seed: 6 }), { run: short }));
+  totals.merge(JSON.parse(JSON.stringify(others.data)) as RunTotalsJson);
   const { seeds, counting, twice, faults, violations, lacks } = totals.data;
   assert.deepEqual([seeds, counting, twice, totals.hours], [2, 1, 1, 2]);
   assert.deepEqual([faults, lacks], [{ kill: 20 }, { nodes: 1 }]);

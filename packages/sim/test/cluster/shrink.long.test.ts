@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClusterRun } from '../../src/cluster/cluster-run.ts';
-import { drawPlan } from '../../src/cluster/plan-draw.ts';
-import { planOf, planOperations, type ClusterPlan } from '../../src/cluster/plan.ts';
+import { generatePlan } from '../../src/cluster/plan-generator.ts';
+import { parsePlan, countOperations, type ClusterPlan } from '../../src/cluster/plan.ts';
 import { shrinkList, shrinkNumber } from '../../src/cluster/shrink.ts';
-import { kindOfViolation, shrinkPlan } from '../../src/cluster/shrink-plan.ts';
+import { violationSignature, shrinkPlan } from '../../src/cluster/shrink-plan.ts';
 
 const NUMBERS: readonly number[] = Array.from({ length: 100 }, (_, n) => n);
 
@@ -40,13 +40,13 @@ test('violations that differ only in names and numbers have the same signature',
   const one = 'key 0/mixed-1: [c1 at n1 read quorum -> applied c2.1] misses [c3 at n2 write c3.4 one -> applied]';
   const same = 'key 1/mixed-9: [c4 at n3 read all -> applied] misses [c1 at n1 write c1.1 all -> applied]';
   const other = 'key 0/key-1-2: replicas differ after healing: [["n1","1 2"]]';
-  assert.equal(kindOfViolation(one), kindOfViolation(same));
-  assert.notEqual(kindOfViolation(one), kindOfViolation(other));
+  assert.equal(violationSignature(one), violationSignature(same));
+  assert.notEqual(violationSignature(one), violationSignature(other));
 });
 
 /** Dense and small, to keep the test fast: only the shrinker is being tested. */
 const drawn = (seed: number): ClusterPlan =>
-  drawPlan({
+  generatePlan({
     seed,
     operations: 400,
     faults: 12,
@@ -72,28 +72,28 @@ async function runPlanted(plan: ClusterPlan): Promise<readonly string[]> {
 
 test('a plan that exposes a planted bug shrinks by half or more, and still fails when reloaded', async () => {
   const found = await failingPlan();
-  const shrunk = await shrinkPlan(found, { run: runPlanted, mostRuns: 70 });
+  const shrunk = await shrinkPlan(found, { run: runPlanted, maxRuns: 70 });
   assert.ok(shrunk !== undefined, 'the plan fails with the bug');
   const { plan } = shrunk;
-  assert.ok(planOperations(plan) <= planOperations(found) / 2, `${planOperations(plan)} operations`);
+  assert.ok(countOperations(plan) <= countOperations(found) / 2, `${countOperations(plan)} operations`);
   assert.ok(plan.faults.length <= 4, `${plan.faults.length} faults`);
   assert.ok(plan.workload.clients.length <= 4, `${plan.workload.clients.length} clients`);
-  const stored = planOf(JSON.parse(JSON.stringify(plan)));
+  const stored = parsePlan(JSON.parse(JSON.stringify(plan)));
   assert.deepEqual(await runPlanted(stored), shrunk.violations);
   assert.deepEqual((await new ClusterRun({ plan: stored }).run()).violations, [], 'it is the bug that was shrunk to');
 });
 
 test('a plan that does not fail is not shrunk', async () => {
-  const small = drawPlan({ seed: 2, operations: 40, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
+  const small = generatePlan({ seed: 2, operations: 40, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
   const run = async (plan: ClusterPlan): Promise<readonly string[]> =>
     (await new ClusterRun({ plan }).run()).violations;
-  assert.equal(await shrinkPlan(small, { run, mostRuns: 5 }), undefined);
+  assert.equal(await shrinkPlan(small, { run, maxRuns: 5 }), undefined);
 });
 
 test('parsing an invalid stored plan throws an error that names the problem', () => {
   const change = (part: object): unknown => ({ ...drawn(1), ...part });
-  assert.throws(() => planOf(change({ format: 2 })), /format/);
-  assert.throws(() => planOf(change({ faults: [{ ...drawn(1).faults[0], kind: 'flood' }] })), /flood/);
-  assert.throws(() => planOf(change({ faults: [{ ...drawn(1).faults[0], node: 17 }] })), /17/);
-  assert.throws(() => planOf(undefined), /plan/);
+  assert.throws(() => parsePlan(change({ format: 2 })), /format/);
+  assert.throws(() => parsePlan(change({ faults: [{ ...drawn(1).faults[0], kind: 'flood' }] })), /flood/);
+  assert.throws(() => parsePlan(change({ faults: [{ ...drawn(1).faults[0], node: 17 }] })), /17/);
+  assert.throws(() => parsePlan(undefined), /plan/);
 });

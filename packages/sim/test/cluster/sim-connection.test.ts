@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '../../src/clock.ts';
 import type { SimRequest } from '../../src/cluster/requests.ts';
 import { SimConnection, type ConnectionOptions } from '../../src/cluster/sim-connection.ts';
@@ -22,8 +22,8 @@ async function exchange(request: SimRequest, replies: string, { dies = false } =
       if (dies) socket.destroy();
     },
   };
-  const accuse = (what: string): void => void violations.push(what);
-  const connection = new SimConnection({ server, clock, slack: undefined, probe: SILENT_PROBE, accuse });
+  const reportViolation = (what: string): void => void violations.push(what);
+  const connection = new SimConnection({ server, clock, slack: undefined, probe: NO_OP_PROBE, reportViolation });
   return { ...(await clock.scheduler.settle(connection.ask(request))), violations: violations.join() };
 }
 
@@ -45,8 +45,8 @@ test('an UNKNOWN error gives a write an unknown outcome, and a TIMEOUT error rej
 });
 
 test('a client does not assume that a leader served a SET at quorum', async () => {
-  assert.equal((await exchange(SET, '+OK\r\n')).isWeak, false);
-  assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isWeak, undefined);
+  assert.equal((await exchange(SET, '+OK\r\n')).isLeaderless, false);
+  assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isLeaderless, undefined);
 });
 
 test('a torn transaction yields a value that was never written, or is reported as a violation', async () => {

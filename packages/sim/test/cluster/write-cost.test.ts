@@ -7,7 +7,7 @@ import { measureWriteCost } from '../../src/cluster/write-cost.ts';
 const RING = topologyOf({
   members: ['a', 'b', 'c'].map((id) => ({ id, host: id, rack: 'r', dc: 'd', weight: 100 })),
   partitionBits: 4,
-  classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+  classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
   buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
 });
 

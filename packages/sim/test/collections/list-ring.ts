@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { pageBucketOf } from '@torc/storage/key';
-import { askAt, elements } from '../../src/bugs/list-client.ts';
-import { smallRing } from '../../src/bugs/small-ring.ts';
+import { sendPipeline, listElements } from '../../src/workloads/list-client.ts';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
-import { unhealed } from '../../src/cluster/healed.ts';
+import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
-export const LIST: string = elements('e', 150);
+export const LIST_ELEMENTS: string = listElements('e', 150);
 
-export async function startRing(options: Parameters<typeof smallRing>[2]): Promise<ClusterWorld> {
-  const { world } = smallRing(1, 'lists', options);
+export async function startRing(options: Parameters<typeof createSmallRing>[2]): Promise<ClusterWorld> {
+  const { world } = createSmallRing(1, 'lists', options);
   await world.start();
   await world.pass(2500);
   return world;
@@ -33,8 +33,8 @@ export function pageCount({ running }: SimMember, db = 0): number {
 }
 
 /** Waits until the ring is at rest, and checks that every member has valid trees and no other pages. */
-export async function assertSound(world: ClusterWorld): Promise<void> {
-  await until(world, 'the ring heals', () => unhealed(world, []).length === 0);
+export async function assertCollectionsIntact(world: ClusterWorld): Promise<void> {
+  await until(world, 'the ring heals', () => convergenceProblems(world, []).length === 0);
   await world.pass(2000);
   await until(world, 'the collectors rest', () => world.members.every(({ running }) => running.node.collector.isIdle));
   await world.pass(200);
@@ -47,7 +47,7 @@ export async function assertSound(world: ClusterWorld): Promise<void> {
 /** Checks that each member answers a read at level `one`, which uses its own copy if it has one. */
 export async function assertList(world: ClusterWorld, key: string, wanted: string, db = 0): Promise<void> {
   for (const member of world.members) {
-    const replies = await askAt(world, member, `SELECT ${db}`, 'TORC.LEVEL READ one', `LRANGE ${key} 0 -1`);
+    const replies = await sendPipeline(world, member, `SELECT ${db}`, 'TORC.LEVEL READ one', `LRANGE ${key} 0 -1`);
     assert.equal(replies.at(-1), wanted, `${key} on ${member.id}`);
   }
 }

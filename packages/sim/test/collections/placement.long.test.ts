@@ -4,16 +4,24 @@ import { test } from 'node:test';
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import type { Layout } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
-import { GrowthApi } from '@torc/node/admin/growth-api';
-import { askAt } from '../../src/bugs/list-client.ts';
+import { MembershipApi } from '@torc/node/admin/membership-api';
+import { sendPipeline } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
-import { askGrowth } from '../../src/cluster/operator.ts';
-import { assertList, assertSound, LIST, memberAt, pageCount, startRing, until } from './list-ring.ts';
+import { callMembershipApi } from '../../src/cluster/operator.ts';
+import {
+  assertList,
+  assertCollectionsIntact,
+  LIST_ELEMENTS,
+  memberAt,
+  pageCount,
+  startRing,
+  until,
+} from './list-ring.ts';
 
 const KEYS = Array.from({ length: 8 }, (_, n) => `list${n}`);
 
 async function fill(world: ClusterWorld, db = 0): Promise<void> {
-  await askAt(world, memberAt(world, 0), `SELECT ${db}`, ...KEYS.map((key) => `RPUSH ${key} ${LIST}`));
+  await sendPipeline(world, memberAt(world, 0), `SELECT ${db}`, ...KEYS.map((key) => `RPUSH ${key} ${LIST_ELEMENTS}`));
   await world.pass(200);
 }
 
@@ -22,13 +30,13 @@ function allPages({ members }: ClusterWorld, db = 0): number {
 }
 
 async function assertLists(world: ClusterWorld): Promise<void> {
-  await assertSound(world);
-  for (const key of KEYS) await assertList(world, key, LIST);
+  await assertCollectionsIntact(world);
+  for (const key of KEYS) await assertList(world, key, LIST_ELEMENTS);
 }
 
 async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
   const at = memberAt(world, 0);
-  const api = new DatabaseApi(at.running, new GrowthApi(at.running, at.clock), at.clock);
+  const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
   return JSON.stringify(await world.settle(at.serve(() => api.setLayout([1], layout), 20_000)));
 }
 
@@ -38,13 +46,13 @@ test('collection pages follow their partitions through moves and splits, and KEY
   const pages = allPages(world);
   assert.ok(pages > 3 * 5 * KEYS.length);
   const node = { id: 'a4', host: 'a4', rack: 'r', dc: 'a', weight: 100, address: 'a4' };
-  await world.settle(askGrowth(memberAt(world, 0), (growth) => growth.apply({ kind: 'add', node })));
+  await world.settle(callMembershipApi(memberAt(world, 0), (growth) => growth.apply({ kind: 'add', node })));
   await until(world, 'the move ends', () => world.members.length === 4 && openChanges(world.topology).length === 0);
   await until(world, 'the partitions split', () => world.topology.partitionBits === 3);
   await until(world, 'the former replicas are dropped', () => allPages(world) === pages);
   await assertLists(world);
   assert.ok(pageCount(memberAt(world, 3)) > 0);
-  const [keys = ''] = await askAt(world, memberAt(world, 3), 'KEYS *');
+  const [keys = ''] = await sendPipeline(world, memberAt(world, 3), 'KEYS *');
   assert.deepEqual(keys.split(' ').sort(), KEYS);
 });
 
@@ -67,7 +75,7 @@ test('an emptied database is unsharded after its pages are freed, even if none w
   const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
   await fill(world, 1);
   for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});
-  await askAt(world, memberAt(world, 0), 'SELECT 1', 'FLUSHDB');
+  await sendPipeline(world, memberAt(world, 0), 'SELECT 1', 'FLUSHDB');
   await world.pass(1000);
   t.mock.restoreAll();
   assert.ok(allPages(world, 1) > 0);
@@ -75,5 +83,5 @@ test('an emptied database is unsharded after its pages are freed, even if none w
   assert.equal(allPages(world, 1), 0);
   await world.pass(1500);
   await fill(world, 1);
-  for (const key of KEYS) await assertList(world, key, LIST, 1);
+  for (const key of KEYS) await assertList(world, key, LIST_ELEMENTS, 1);
 });

@@ -3,29 +3,35 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { AtomicFile } from '@torc/node/membership/atomic-file';
-import { eachRecordNow } from '@torc/node/replication/copies/record-scan';
+import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { bucketRange } from '@torc/node/store/ranges';
-import { RecordPutter } from '@torc/node/store/record-putter';
+import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, pageBucketOf } from '@torc/storage/key';
-import { askAt, elements } from '../../src/bugs/list-client.ts';
+import { sendPipeline, listElements } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { assertList, assertSound, LIST, memberAt, startRing, until } from './list-ring.ts';
+import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt, startRing, until } from './list-ring.ts';
 
 const SHAPE = { racks: ['r', 'r', 'r'], partitionBits: 0 };
 /** Larger than one message of a merge or a full copy, so that both can be interrupted. */
 const BULK = Array.from({ length: 3 }, (_, n) => String(n).repeat(150_000)).join(' ');
-const MORE = elements('more', 60);
-const LATER = `${LIST.split(' ').slice(70).join(' ')} ${MORE}`;
+const MORE = listElements('more', 60);
+const LATER = `${LIST_ELEMENTS.split(' ').slice(70).join(' ')} ${MORE}`;
 
 /** Restores all members, but starts none. Only the backup of member `newest` has the list as `LATER`. */
-async function restoredRing(newest: number, created = LIST): Promise<ClusterWorld> {
+async function restoredRing(newest: number, created = LIST_ELEMENTS): Promise<ClusterWorld> {
   const world = await startRing(SHAPE);
   const first = memberAt(world, 0);
-  await askAt(world, first, `RPUSH list ${LIST}`, `RPUSH deleted ${LIST}`, `RPUSH same ${LIST}`);
+  await sendPipeline(
+    world,
+    first,
+    `RPUSH list ${LIST_ELEMENTS}`,
+    `RPUSH deleted ${LIST_ELEMENTS}`,
+    `RPUSH same ${LIST_ELEMENTS}`,
+  );
   await world.pass(200);
   const early = world.members.map((member) => member.copyDisk());
-  await askAt(world, first, 'LPOP list 70', `RPUSH list ${MORE}`, 'DEL deleted', `RPUSH created ${created}`);
+  await sendPipeline(world, first, 'LPOP list 70', `RPUSH list ${MORE}`, 'DEL deleted', `RPUSH created ${created}`);
   await world.pass(1000);
   const backups = early.with(newest, memberAt(world, newest).copyDisk());
   for (const [at, member] of world.members.entries()) {
@@ -43,8 +49,8 @@ for (const newest of [0, 2]) {
   test(`restoring backups of different ages keeps the newest lists (newest on member ${newest})`, async () => {
     const world = await restoredRing(newest);
     await world.start();
-    await assertSound(world);
-    const wanted = { list: LATER, deleted: '', same: LIST, created: LIST };
+    await assertCollectionsIntact(world);
+    const wanted = { list: LATER, deleted: '', same: LIST_ELEMENTS, created: LIST_ELEMENTS };
     for (const [key, list] of Object.entries(wanted)) await assertList(world, key, list);
   });
 }
@@ -54,11 +60,11 @@ test('a restored member that starts late does not mix its pages into a list that
   const late = memberAt(world, 2);
   await world.start([late.id]);
   await world.pass(15_000);
-  assert.deepEqual(await askAt(world, memberAt(world, 0), 'LPUSH list new'), ['151']);
+  assert.deepEqual(await sendPipeline(world, memberAt(world, 0), 'LPUSH list new'), ['151']);
   await world.settle(late.start());
-  await assertSound(world);
-  await assertList(world, 'list', `new ${LIST}`);
-  await assertList(world, 'created', LIST);
+  await assertCollectionsIntact(world);
+  await assertList(world, 'list', `new ${LIST_ELEMENTS}`);
+  await assertList(world, 'created', LIST_ELEMENTS);
 });
 
 function stateOf({ member }: SimMember): string | undefined {
@@ -90,7 +96,7 @@ test('an electable replica has valid trees throughout a merge of backups, even i
     await world.settle(victim.start());
     await until(world, 'the merge ends', () => areValid() && pair.every((one) => stateOf(one) === 'whole'), 1);
     await world.start();
-    await assertSound(world);
+    await assertCollectionsIntact(world);
     await assertList(world, 'list', LATER);
   }
   assert.deepEqual(interrupted.sort(), ['behind', 'old'], 'both a merging leader and its follower were interrupted');
@@ -100,31 +106,33 @@ test('an electable replica has valid trees throughout a merge of backups, even i
 function losePage({ running }: SimMember): void {
   const { engine } = running.node;
   const keys: Uint8Array[] = [];
-  eachRecordNow(engine, [bucketRange(pageBucketOf(0))], (at) => keys.push(at.keyBytes.slice(at.keyStart, at.keyEnd)));
+  forEachRecordSync(engine, [bucketRange(pageBucketOf(0))], (at) =>
+    keys.push(at.keyBytes.slice(at.keyStart, at.keyEnd)),
+  );
   const key = keys[3] ?? assert.fail('the list has too few pages');
-  new RecordPutter(engine).putAbsent(new EngineKey().aimAt(key, 0, key.length));
+  new RecordOverwriter(engine).putAbsent(new EngineKey().pointAtEncoded(key, 0, key.length));
 }
 
 test('a repair brings back a page that the leader has lost', async () => {
   const world = await startRing(SHAPE);
-  await askAt(world, memberAt(world, 0), `RPUSH list ${LIST}`);
+  await sendPipeline(world, memberAt(world, 0), `RPUSH list ${LIST_ELEMENTS}`);
   const leader = leaderOf(world) ?? assert.fail();
   losePage(leader);
-  assert.match((await askAt(world, leader, 'LRANGE list 0 -1')).join(), /^DAMAGED/);
+  assert.match((await sendPipeline(world, leader, 'LRANGE list 0 -1')).join(), /^DAMAGED/);
   const follower = world.members.find((member) => member !== leader) ?? assert.fail();
   leader.running.leaders.leadership?.maintenance.repair(0, follower.actor, 'merge');
   leader.running.leaders.wake();
-  await assertSound(world);
-  await assertList(world, 'list', LIST);
+  await assertCollectionsIntact(world);
+  await assertList(world, 'list', LIST_ELEMENTS);
 });
 
 test('a list that lacks a page on every replica answers DAMAGED, and can be deleted', async () => {
   const world = await startRing(SHAPE);
   const first = memberAt(world, 0);
-  await askAt(world, first, `RPUSH list ${LIST}`);
+  await sendPipeline(world, first, `RPUSH list ${LIST_ELEMENTS}`);
   await world.pass(200);
   for (const member of world.members) losePage(member);
-  const [read = '', deleted] = await askAt(world, first, 'LRANGE list 0 -1', 'DEL list');
+  const [read = '', deleted] = await sendPipeline(world, first, 'LRANGE list 0 -1', 'DEL list');
   assert.deepEqual([read.split(' ')[0], deleted], ['DAMAGED', '1']);
-  await assertSound(world);
+  await assertCollectionsIntact(world);
 });

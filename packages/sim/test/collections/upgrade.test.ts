@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { askAt } from '../../src/bugs/list-client.ts';
-import { smallRing } from '../../src/bugs/small-ring.ts';
-import { runUpgradingRing } from '../../src/bugs/upgrading-ring.ts';
+import { sendPipeline } from '../../src/workloads/list-client.ts';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { runRollingUpgradeWorkload } from '../../src/workloads/rolling-upgrade.ts';
 
 test('a ring stores collections only once every member supports them, and then refuses older releases', async () => {
-  assert.deepEqual(await runUpgradingRing(1, []), []);
+  assert.deepEqual(await runRollingUpgradeWorkload(1, []), []);
 });
 
 test('the first commands of a new ring wait until the voters allow collections', async () => {
@@ -16,12 +16,12 @@ test('the first commands of a new ring wait until the voters allow collections',
   ];
   for (const [at, lines] of commands.entries()) {
     const shape = { racks: ['r', 'r', 'r'], partitionBits: 0, predatesCollections: true };
-    const { world } = smallRing(1, 'new ring', shape);
+    const { world } = createSmallRing(1, 'new ring', shape);
     const [first, second, late] = world.members;
     assert.ok(first !== undefined && second !== undefined && late !== undefined);
     await world.start([late.id]);
     world.clock.setTimer(300, () => void late.start());
-    assert.equal((await askAt(world, at % 2 === 0 ? first : second, ...lines)).at(-1), '1');
+    assert.equal((await sendPipeline(world, at % 2 === 0 ? first : second, ...lines)).at(-1), '1');
     assert.match(world.topology.history?.at(-1)?.text ?? '', /collections allowed/);
   }
 });

@@ -3,27 +3,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
-import { GrowthApi } from '@torc/node/admin/growth-api';
-import { ScaledMember } from '@torc/node/admin/scaled-member';
+import { MembershipApi } from '@torc/node/admin/membership-api';
+import { ScalableRingAdapter } from '@torc/node/admin/scalable-ring-adapter';
 import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { ask, twoLayouts, UNSHARDED } from './two-layouts.ts';
+import { runPipeline, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
 
 test('the autoscaler shards a busy database only if none of its recorded commands would fail', async () => {
-  const world = await twoLayouts();
+  const world = await startRingWithBothLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
-  const growth = new GrowthApi(a1.running, a1.clock);
-  const scaled = new ScaledMember(a1.running, growth, new DatabaseApi(a1.running, growth, a1.clock));
+  const growth = new MembershipApi(a1.running, a1.clock);
+  const scaled = new ScalableRingAdapter(a1.running, growth, new DatabaseApi(a1.running, growth, a1.clock));
   const meter = new HeatMeter(a1.clock.monotonicMs());
   a1.running.heat.survey.source = { meter, canAutoscale: true, loop: { share: 0, close: () => {} } };
-  await ask(world, a2, UNSHARDED, 'RENAME a b', ...Array.from({ length: 1000 }, (_, n) => `SET k${n} v`));
+  await runPipeline(world, a2, UNSHARDED, 'RENAME a b', ...Array.from({ length: 1000 }, (_, n) => `SET k${n} v`));
   meter.add([{ db: UNSHARDED, slot: 0, name: undefined, access: 'write' }], 9000, 9000, a1.clock.monotonicMs());
-  const [busy] = (await world.settle(scaled.look())).observation.unsharded ?? [];
+  const [busy] = (await world.settle(scaled.observe())).observation.unsharded ?? [];
   assert.ok(busy?.db === UNSHARDED && busy.accesses > 0.9 && busy.obstacle !== null, JSON.stringify(busy));
   assert.match((await world.settle(scaled.shard(UNSHARDED))) ?? '', /not confirmed that it is safe/);
 
-  await ask(world, a2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
+  await runPipeline(world, a2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
   assert.equal(await world.settle(scaled.shard(UNSHARDED)), undefined);
   assert.ok(await world.scheduler.runUntil(() => layoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
-  assert.deepEqual(await ask(world, a2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
+  assert.deepEqual(await runPipeline(world, a2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
 });

@@ -4,18 +4,18 @@ import { test } from 'node:test';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
 import { SHARD_ON_GROWTH } from '@torc/cluster/topology/shard-on-growth';
 import { DatabaseApi } from '@torc/node/admin/database-api';
-import { GrowthApi } from '@torc/node/admin/growth-api';
+import { MembershipApi } from '@torc/node/admin/membership-api';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { ask, twoLayouts } from './two-layouts.ts';
+import { runPipeline, startRingWithBothLayouts } from './two-layouts.ts';
 
 test("a cross-slot command stops the automatic sharding of database 0, but not an operator's", async () => {
-  const world = await twoLayouts();
+  const world = await startRingWithBothLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
-  const growth = new GrowthApi(a1.running, a1.clock);
+  const growth = new MembershipApi(a1.running, a1.clock);
   const databases = new DatabaseApi(a1.running, growth, a1.clock);
   await world.settle(databases.setLayout([0], 'unsharded'));
   await world.settle(growth.setLabel(SHARD_ON_GROWTH.key, SHARD_ON_GROWTH.value));
-  assert.deepEqual(await ask(world, a2, 0, 'SET a 1', 'RENAME a b'), ['OK', 'OK']);
+  assert.deepEqual(await runPipeline(world, a2, 0, 'SET a 1', 'RENAME a b'), ['OK', 'OK']);
 
   assert.equal(await world.settle(databases.changeLayout([0], 'sharded', 3000)), 'pending');
   const [status] = await world.settle(databases.list());
@@ -23,5 +23,5 @@ test("a cross-slot command stops the automatic sharding of database 0, but not a
 
   await world.settle(databases.setLayout([0], 'sharded'));
   assert.equal(layoutOf(world.topology, 0), 'sharded');
-  assert.deepEqual(await ask(world, a2, 0, 'GET b'), ['1']);
+  assert.deepEqual(await runPipeline(world, a2, 0, 'GET b'), ['1']);
 });

@@ -12,26 +12,33 @@ import { SimRandom } from '../../src/random.ts';
 export const [SHARDED, UNSHARDED] = [0, 1];
 
 /** The words of a command. A string is split at its spaces. */
-export type Words = string | readonly string[];
+export type CommandArgs = string | readonly string[];
 
-export async function twoLayouts(always: SimProbeOptions['always'] = []): Promise<ClusterWorld> {
+export async function startRingWithBothLayouts(always: SimProbeOptions['always'] = []): Promise<ClusterWorld> {
   const random = new SimRandom(1).fork('two layouts');
   const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, always });
   const sharded = topologyOf({
     members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: 'r', dc: 'a', weight: 100 })),
     partitionBits: 2,
-    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+    classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: ['sharded', 'unsharded'].map((name, db) => ({ name, db, conflict: 'latest', placementClass: 'main' })),
   });
   const topology = withLayout(withUnshardedClass(sharded), [UNSHARDED], 'unsharded');
-  const world = new ClusterWorld({ random, probe, topology, roomyShare: 1, engineScale: 16, accuse: assert.fail });
+  const world = new ClusterWorld({
+    random,
+    probe,
+    topology,
+    roomyShare: 1,
+    engineScale: 16,
+    reportViolation: assert.fail,
+  });
   await world.start();
   await world.pass(2500);
   return world;
 }
 
 /** Sends a pipeline on a new connection, whose first reply is that of SELECT. */
-export function send(member: SimMember, db: number, commands: readonly Words[]): RawConnection {
+export function send(member: SimMember, db: number, commands: readonly CommandArgs[]): RawConnection {
   const connection = member.connectRaw();
   for (const command of [`SELECT ${db}`, ...commands]) {
     const words = typeof command === 'string' ? command.split(' ') : command;
@@ -42,7 +49,12 @@ export function send(member: SimMember, db: number, commands: readonly Words[]):
 }
 
 /** Runs a pipeline, and returns its replies as text. */
-export async function ask(world: ClusterWorld, member: SimMember, db: number, ...commands: Words[]): Promise<string[]> {
+export async function runPipeline(
+  world: ClusterWorld,
+  member: SimMember,
+  db: number,
+  ...commands: CommandArgs[]
+): Promise<string[]> {
   const connection = send(member, db, commands);
   assert.ok(await world.scheduler.runUntil(() => connection.received.length > commands.length, 60_000));
   connection.close();

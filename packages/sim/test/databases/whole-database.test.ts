@@ -5,17 +5,22 @@ import { RingApi } from '@torc/node/admin/ring-api';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { ask, send, SHARDED, textOf, twoLayouts, UNSHARDED } from './two-layouts.ts';
+import { runPipeline, send, SHARDED, textOf, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
 
 const CLEAR_PREFIX = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis.call('DEL', key) end return 1";
 
 const KEY_COUNT = 6000;
 
 async function filled(): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
-  const world = await twoLayouts();
+  const world = await startRingWithBothLayouts();
   const [any] = world.members as [SimMember];
   for (let first = 0; first < KEY_COUNT; first += 500) {
-    await ask(world, any, UNSHARDED, `MSET ${Array.from({ length: 500 }, (_, n) => `k${first + n} v`).join(' ')}`);
+    await runPipeline(
+      world,
+      any,
+      UNSHARDED,
+      `MSET ${Array.from({ length: 500 }, (_, n) => `k${first + n} v`).join(' ')}`,
+    );
   }
   const { router } = any.running;
   const actor = router.routes.to(router.partitionAt(UNSHARDED, 0) as number);
@@ -29,10 +34,10 @@ function storedBy({ running }: SimMember): number {
 
 for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
   test(`transactions and scripts can list and flush all keys, ${always.length > 0 ? 'in slices' : 'inline'}`, async () => {
-    const world = await twoLayouts(always);
+    const world = await startRingWithBothLayouts(always);
     for (const member of world.members) {
       const run = (...commands: Parameters<typeof send>[2]): Promise<string[]> =>
-        ask(world, member, UNSHARDED, ...commands);
+        runPipeline(world, member, UNSHARDED, ...commands);
       await run('MSET a1 1 a2 2 b 3');
       const queue = ['SET a3 3', ['EVAL', CLEAR_PREFIX, '0', 'a*'], 'DBSIZE', 'KEYS *', 'RANDOMKEY', 'SCAN 0'];
       assert.equal((await run('MULTI', ...queue, 'EXEC')).at(-1), '[OK 1 1 [b] b [0 [b]]]');
@@ -44,10 +49,10 @@ for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
 }
 
 test('a transaction that selects a sharded database cannot list its keys', async () => {
-  const world = await twoLayouts();
+  const world = await startRingWithBothLayouts();
   const [a1] = world.members as [SimMember];
   const lastOf = async (from: number, to: number): Promise<string> =>
-    (await ask(world, a1, from, 'MULTI', `SELECT ${to}`, 'KEYS *', 'EXEC')).at(-1) ?? '';
+    (await runPipeline(world, a1, from, 'MULTI', `SELECT ${to}`, 'KEYS *', 'EXEC')).at(-1) ?? '';
   assert.match(await lastOf(UNSHARDED, SHARDED), /^EXECABORT/);
   assert.equal(await lastOf(SHARDED, UNSHARDED), '[OK []]');
 });
@@ -55,14 +60,14 @@ test('a transaction that selects a sharded database cannot list its keys', async
 test("KEYS in a forwarded transaction returns only the keys that the user's ACL allows", async () => {
   const { world, follower } = await filled();
   const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];
-  const replies = await ask(world, follower, UNSHARDED, ...login, 'MULTI', 'KEYS *', 'RANDOMKEY', 'EXEC');
+  const replies = await runPipeline(world, follower, UNSHARDED, ...login, 'MULTI', 'KEYS *', 'RANDOMKEY', 'EXEC');
   assert.equal(replies.at(-1), '[[k7] k7]');
 });
 
 test('DBSIZE in an unsharded database does not scan the keys', async (t) => {
   const { world, follower } = await filled();
   const scan = t.mock.method(follower.running.scans, 'page');
-  assert.deepEqual(await ask(world, follower, UNSHARDED, 'DBSIZE'), [String(KEY_COUNT)]);
+  assert.deepEqual(await runPipeline(world, follower, UNSHARDED, 'DBSIZE'), [String(KEY_COUNT)]);
   assert.equal(scan.mock.callCount(), 0);
 });
 
@@ -92,17 +97,17 @@ test('the next leader finishes a FLUSHDB whose leader has crashed', async () => 
 });
 
 test('DBSIZE answers BUSY during a long script, instead of scanning across its commit', async () => {
-  const world = await twoLayouts(['script-runs-long']);
+  const world = await startRingWithBothLayouts(['script-runs-long']);
   const [a1, a2] = world.members as [SimMember, SimMember];
   send(a1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
   await world.pass(100);
-  assert.match((await ask(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
+  assert.match((await runPipeline(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
 });
 
 test('EXEC is aborted if a queued FLUSHDB can no longer run at the leader', async (t) => {
-  const world = await twoLayouts();
+  const world = await startRingWithBothLayouts();
   const [a1] = world.members as [SimMember];
-  await ask(world, a1, UNSHARDED, 'SET old 1');
+  await runPipeline(world, a1, UNSHARDED, 'SET old 1');
   const client = send(a1, UNSHARDED, ['MULTI', 'FLUSHDB', 'SET new 1']);
   assert.ok(await world.scheduler.runUntil(() => client.received.length === 4, 1000));
   const outdated = t.mock.method(RingApi.prototype, 'memberWithout', () => 'a2');
@@ -110,7 +115,7 @@ test('EXEC is aborted if a queued FLUSHDB can no longer run at the leader', asyn
   assert.ok(await world.scheduler.runUntil(() => client.received.length === 5, 10_000));
   outdated.mock.restore();
   assert.match(textOf(client.received[4] ?? null), /^EXECABORT/);
-  assert.deepEqual(await ask(world, a1, UNSHARDED, 'KEYS *'), ['[old]']);
+  assert.deepEqual(await runPipeline(world, a1, UNSHARDED, 'KEYS *'), ['[old]']);
 });
 
 test('a FLUSHDB whose reply is lost with its leader does not delete later writes', async () => {
@@ -119,11 +124,11 @@ test('a FLUSHDB whose reply is lost with its leader does not delete later writes
   const flusher = send(follower, UNSHARDED, ['FLUSHDB']);
   assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));
   world.network.cutOneWay([leader.host], [follower.host]);
-  assert.deepEqual(await ask(world, third, UNSHARDED, 'SET later 1', 'DBSIZE'), ['OK', '1']);
+  assert.deepEqual(await runPipeline(world, third, UNSHARDED, 'SET later 1', 'DBSIZE'), ['OK', '1']);
   assert.equal(flusher.received.length, 1);
   leader.crash('process');
   world.network.reset([leader.host]);
   assert.ok(await world.scheduler.runUntil(() => flusher.received.length > 1, 10_000));
   assert.deepEqual(flusher.received.slice(1), ['OK']);
-  assert.deepEqual(await ask(world, third, UNSHARDED, 'KEYS *'), ['[later]']);
+  assert.deepEqual(await runPipeline(world, third, UNSHARDED, 'KEYS *'), ['[later]']);
 });

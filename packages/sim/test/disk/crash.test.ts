@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { Crash } from '../../src/crash.ts';
 import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
-import { Stuck } from '../../src/scheduler.ts';
-import { contents, crashing, durableFile, filled, makeDisk, put, values } from './bench.ts';
+import { SimulationStuckError } from '../../src/scheduler.ts';
+import { contents, expectCrash, durableFile, filledBytes, makeDisk, writeFully, distinctBytes } from './fixtures.ts';
 
 test('a simulated crash is neither an Error nor a DiskError, so that error handlers do not catch it', () => {
   const crash = new Crash('test');
@@ -17,7 +17,7 @@ test('every mutating disk operation counts as a crash point, and no read does', 
   const disk = makeDisk();
   disk.makeDirectory('d');
   const file = disk.create('d/a');
-  put(file, filled(10, 1), 0);
+  writeFully(file, filledBytes(10, 1), 0);
   file.truncate(5);
   file.syncNow();
   disk.rename('d/a', 'd/b');
@@ -51,7 +51,7 @@ test('a crash before, during or after a write leaves none, some or all of its by
       const disk = makeDisk(seed);
       disk.armCrash({ operation: 2, moment });
       const file = disk.create('a');
-      crashing(() => file.writeNow(filled(2000, 1), 0, 2000, 0));
+      expectCrash(() => file.writeNow(filledBytes(2000, 1), 0, 2000, 0));
       lengths[moment].add(contents(disk.restart('kept'), 'a').length);
     }
   }
@@ -65,10 +65,10 @@ test('a crash before, during or after a sync makes none, some or all of the sect
   for (const moment of CRASH_MOMENTS) {
     for (let seed = 0; seed < 40; seed++) {
       const disk = makeDisk(seed);
-      const file = durableFile(disk, 'a', filled(20 * 512, 1));
-      put(file, filled(20 * 512, 2), 0);
+      const file = durableFile(disk, 'a', filledBytes(20 * 512, 1));
+      writeFully(file, filledBytes(20 * 512, 2), 0);
       disk.armCrash({ operation: disk.operations + 1, moment });
-      crashing(() => file.syncNow());
+      expectCrash(() => file.syncNow());
       kept[moment].add(contents(disk.restart('dropped'), 'a').filter((byte) => byte === 2).length / 512);
     }
   }
@@ -83,7 +83,7 @@ test('a crash during syncDirectory makes a prefix of the new names durable', () 
     const disk = makeDisk(seed);
     for (const name of ['a', 'b', 'c']) disk.create(name);
     disk.armCrash({ operation: 4, moment: 'during' });
-    crashing(() => disk.syncDirectory(''));
+    expectCrash(() => disk.syncDirectory(''));
     seen.add(disk.restart('dropped').list('').join(''));
   }
   assert.deepEqual([...seen].sort(), ['', 'a', 'ab', 'abc']);
@@ -94,11 +94,11 @@ test('a crash at a hard link keeps the file intact, with or without the new name
   for (const moment of CRASH_MOMENTS) {
     for (let seed = 0; seed < 40; seed++) {
       const disk = makeDisk(seed);
-      durableFile(disk, 'a', filled(3000, 1));
+      durableFile(disk, 'a', filledBytes(3000, 1));
       disk.armCrash({ operation: disk.operations + 1, moment });
-      crashing(() => disk.link('a', 'b'));
+      expectCrash(() => disk.link('a', 'b'));
       const restarted = disk.restart('kept');
-      for (const name of restarted.list('')) assert.deepEqual(contents(restarted, name), filled(3000, 1));
+      for (const name of restarted.list('')) assert.deepEqual(contents(restarted, name), filledBytes(3000, 1));
       seen[moment].add(restarted.list('').join(''));
       assert.deepEqual(disk.restart('dropped').list(''), ['a']);
     }
@@ -110,7 +110,7 @@ test('a crash at a hard link keeps the file intact, with or without the new name
 
 test('after a crash, every synchronous call on the disk throws the same Crash', () => {
   const disk = makeDisk();
-  const file = durableFile(disk, 'a', filled(10, 1));
+  const file = durableFile(disk, 'a', filledBytes(10, 1));
   const crash = disk.crash('killed by the test');
   const buffer = new Uint8Array(1);
   for (const call of [
@@ -128,7 +128,7 @@ test('after a crash, every synchronous call on the disk throws the same Crash', 
     () => file.syncNow(),
     () => file.truncate(0),
   ]) {
-    assert.equal(crashing(call), crash, call.toString());
+    assert.equal(expectCrash(call), crash, call.toString());
   }
   assert.match(crash.trace.join(), /sync a/);
 });
@@ -136,23 +136,23 @@ test('after a crash, every synchronous call on the disk throws the same Crash', 
 test('after a crash, asynchronous calls never settle, and `alive` rejects with the Crash', async () => {
   const disk = makeDisk();
   const { scheduler } = disk.clock;
-  const file = durableFile(disk, 'a', filled(10, 1));
-  const pending = file.writeLater(filled(5, 2), 0, 5, 0);
+  const file = durableFile(disk, 'a', filledBytes(10, 1));
+  const pending = file.writeLater(filledBytes(5, 2), 0, 5, 0);
   const watched = disk.alive(pending);
   const crash = disk.crash();
-  await assert.rejects(scheduler.settle(pending), Stuck);
-  await assert.rejects(scheduler.settle(file.syncLater()), Stuck);
+  await assert.rejects(scheduler.settle(pending), SimulationStuckError);
+  await assert.rejects(scheduler.settle(file.syncLater()), SimulationStuckError);
   await assert.rejects(watched, (error: unknown) => error === crash);
   await assert.rejects(disk.alive(file.syncLater()), (error: unknown) => error === crash);
-  assert.deepEqual(values(contents(disk.restart('kept'), 'a')), [1]);
+  assert.deepEqual(distinctBytes(contents(disk.restart('kept'), 'a')), [1]);
 });
 
 test('an armed crash also fires inside an asynchronous call', async () => {
   const disk = makeDisk();
-  const file = durableFile(disk, 'a', filled(10, 1));
+  const file = durableFile(disk, 'a', filledBytes(10, 1));
   disk.armCrash({ operation: disk.operations + 2, moment: 'after' });
   const work = disk.alive(
-    Promise.all([file.writeLater(filled(10, 2), 0, 10, 0), file.writeLater(filled(10, 3), 0, 10, 10)]),
+    Promise.all([file.writeLater(filledBytes(10, 2), 0, 10, 0), file.writeLater(filledBytes(10, 3), 0, 10, 10)]),
   );
   assert.equal(disk.crashed, undefined);
   await assert.rejects(disk.clock.scheduler.settle(work), (error: unknown) => error === disk.crashed);
@@ -167,7 +167,7 @@ test('an onCrash listener receives the Crash that is thrown', () => {
   });
   disk.armCrash({ operation: 1, moment: 'before' });
   assert.equal(
-    crashing(() => disk.create('a')),
+    expectCrash(() => disk.create('a')),
     heard,
   );
 });

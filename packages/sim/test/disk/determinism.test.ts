@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { LOSS_MODES } from '../../src/disk/loss.ts';
 import { SimRandom } from '../../src/random.ts';
-import { filled, makeDisk } from './bench.ts';
+import { filledBytes, makeDisk } from './fixtures.ts';
 
 /** Runs a workload with faults, crashes it, restarts it in every mode, and returns the results as a list of numbers. */
-async function life(seed: number): Promise<number[]> {
+async function runWorkload(seed: number): Promise<number[]> {
   const rates = { shortWrites: 0.3, ioErrors: 0.02, syncFailures: 0.1, writeBack: 0.2, laterMs: [0, 5] as const };
   const disk = makeDisk(seed, { faults: rates, capacityBytes: 60_000 });
   const program = new SimRandom(seed).fork('program');
@@ -27,10 +27,10 @@ async function life(seed: number): Promise<number[]> {
         pending.push(
           disk
             .open(path())
-            .writeLater(filled(900, i), 0, 900, i * 50)
+            .writeLater(filledBytes(900, i), 0, 900, i * 50)
             .catch(String),
         );
-      else disk.open(path()).writeNow(filled(700, i), 0, 700, program.below(20_000));
+      else disk.open(path()).writeNow(filledBytes(700, i), 0, 700, program.below(20_000));
     } catch (error: unknown) {
       if (!(error instanceof DiskError)) throw error;
     }
@@ -44,18 +44,18 @@ async function life(seed: number): Promise<number[]> {
 }
 
 test('the same seed and calls produce an identical disk', async () => {
-  for (const seed of [1, 2, 3]) assert.deepEqual(await life(seed), await life(seed));
+  for (const seed of [1, 2, 3]) assert.deepEqual(await runWorkload(seed), await runWorkload(seed));
 });
 
 test('different seeds produce different disks', async () => {
   const seen = new Set<number>();
-  for (let seed = 1; seed <= 10; seed++) for (const number of (await life(seed)).slice(1)) seen.add(number);
+  for (let seed = 1; seed <= 10; seed++) for (const number of (await runWorkload(seed)).slice(1)) seen.add(number);
   assert.ok(seen.size > 60, `${seen.size} different numbers`);
 });
 
 test('restarts with the same label lose the same data, and those with other labels different data', () => {
   const disk = makeDisk(1);
-  disk.create('a').writeNow(filled(9000, 1), 0, 9000, 0);
+  disk.create('a').writeNow(filledBytes(9000, 1), 0, 9000, 0);
   disk.syncDirectory('');
   const digest = (label: string): number => disk.restart('random', { label }).digest();
   assert.equal(digest('x'), digest('x'));

@@ -11,7 +11,7 @@ import { Crash } from '../../src/crash.ts';
 import type { SimDisk } from '../../src/disk/disk.ts';
 import { LOSS_MODES } from '../../src/disk/loss.ts';
 import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
-import { contents, makeDisk } from './bench.ts';
+import { contents, makeDisk } from './fixtures.ts';
 import { DiskModel } from './model.ts';
 
 const NAMES = ['a', 'b', 'd/a', 'd/b'] as const;

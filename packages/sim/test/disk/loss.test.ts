@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LOSS_MODES, type LossMode } from '../../src/disk/loss.ts';
 import type { SimDisk } from '../../src/disk/disk.ts';
-import { contents, durableFile, filled, makeDisk, put, values } from './bench.ts';
+import { contents, durableFile, filledBytes, makeDisk, writeFully, distinctBytes } from './fixtures.ts';
 
 const SECTOR = 512;
 
@@ -17,9 +17,9 @@ function outcomes<T>(disk: SimDisk, mode: LossMode, look: (restarted: SimDisk) =
  */
 function overwritten(): SimDisk {
   const disk = makeDisk();
-  const file = durableFile(disk, 'a', filled(10 * SECTOR, 1));
-  put(file, filled(10 * SECTOR, 2), 0);
-  put(file, filled(10 * SECTOR, 3), 10 * SECTOR);
+  const file = durableFile(disk, 'a', filledBytes(10 * SECTOR, 1));
+  writeFully(file, filledBytes(10 * SECTOR, 2), 0);
+  writeFully(file, filledBytes(10 * SECTOR, 3), 10 * SECTOR);
   return disk;
 }
 
@@ -28,7 +28,7 @@ test('a crash in mode kept loses nothing', () => {
   disk.create('b');
   for (const restarted of outcomes(disk, 'kept', (each) => each, 20)) {
     assert.deepEqual(restarted.list(''), ['a', 'b']);
-    assert.deepEqual(values(contents(restarted, 'a')), [2, 3]);
+    assert.deepEqual(distinctBytes(contents(restarted, 'a')), [2, 3]);
     assert.equal(contents(restarted, 'a').length, 20 * SECTOR);
   }
 });
@@ -38,7 +38,7 @@ test('a crash in mode dropped loses all unsynced data and names', () => {
   disk.create('b');
   for (const restarted of outcomes(disk, 'dropped', (each) => each, 20)) {
     assert.deepEqual(restarted.list(''), ['a']);
-    assert.deepEqual(contents(restarted, 'a'), filled(10 * SECTOR, 1));
+    assert.deepEqual(contents(restarted, 'a'), filledBytes(10 * SECTOR, 1));
   }
 });
 
@@ -57,15 +57,15 @@ test('a crash in mode random keeps or loses each unsynced sector independently',
 test('a crash in mode random tears some sectors', () => {
   let torn = 0;
   for (const bytes of outcomes(overwritten(), 'random', (each) => contents(each, 'a'))) {
-    for (let i = 0; i < 10; i++) if (values(bytes.subarray(i * SECTOR, (i + 1) * SECTOR)).length > 1) torn++;
+    for (let i = 0; i < 10; i++) if (distinctBytes(bytes.subarray(i * SECTOR, (i + 1) * SECTOR)).length > 1) torn++;
   }
   assert.ok(torn > 50, `${torn} torn sectors`);
 });
 
 test('a crash in mode random leaves any earlier file size, with zeros in place of lost bytes', () => {
   const disk = makeDisk();
-  const file = durableFile(disk, 'a', filled(SECTOR, 1));
-  for (let i = 1; i < 6; i++) put(file, filled(SECTOR, 3), i * SECTOR);
+  const file = durableFile(disk, 'a', filledBytes(SECTOR, 1));
+  for (let i = 1; i < 6; i++) writeFully(file, filledBytes(SECTOR, 3), i * SECTOR);
   const seen = outcomes(disk, 'random', (each) => contents(each, 'a'));
   assert.deepEqual(
     [...new Set(seen.map((bytes) => bytes.length / SECTOR))].sort((a, b) => a - b),
@@ -75,8 +75,8 @@ test('a crash in mode random leaves any earlier file size, with zeros in place o
     seen.some((bytes) => bytes.subarray(SECTOR, 2 * SECTOR).every((byte) => byte === 0) && bytes.length > SECTOR),
   );
   for (const bytes of seen) {
-    assert.deepEqual(bytes.subarray(0, SECTOR), filled(SECTOR, 1));
-    assert.ok(values(bytes.subarray(SECTOR)).every((byte) => byte === 0 || byte === 3));
+    assert.deepEqual(bytes.subarray(0, SECTOR), filledBytes(SECTOR, 1));
+    assert.ok(distinctBytes(bytes.subarray(SECTOR)).every((byte) => byte === 0 || byte === 3));
   }
 });
 
@@ -84,7 +84,7 @@ test('a crash in mode torn-last loses only the end of the last write', () => {
   const disk = overwritten();
   const lengths = new Set<number>();
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'))) {
-    assert.deepEqual(bytes.subarray(0, 10 * SECTOR), filled(10 * SECTOR, 2));
+    assert.deepEqual(bytes.subarray(0, 10 * SECTOR), filledBytes(10 * SECTOR, 2));
     assert.ok(bytes.subarray(10 * SECTOR).every((byte) => byte === 3));
     assert.ok(bytes.length < 20 * SECTOR);
     lengths.add(bytes.length);
@@ -97,7 +97,7 @@ test('a crash in mode torn-last loses only the end of the last write', () => {
 
 test('a crash in mode torn-last keeps the old bytes after the tear in an overwrite', () => {
   const disk = makeDisk();
-  put(durableFile(disk, 'a', filled(1000, 1)), filled(300, 2), 100);
+  writeFully(durableFile(disk, 'a', filledBytes(1000, 1)), filledBytes(300, 2), 100);
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'), 50)) {
     assert.equal(bytes.length, 1000);
     assert.match(String.fromCharCode(...bytes.map((byte) => byte + 48)), /^1{100}2{0,299}1+$/);
@@ -106,18 +106,18 @@ test('a crash in mode torn-last keeps the old bytes after the tear in an overwri
 
 test('a crash in mode torn-last does not tear synced data', () => {
   const disk = makeDisk();
-  const file = durableFile(disk, 'a', filled(700, 1));
-  put(file, filled(700, 2), 700);
+  const file = durableFile(disk, 'a', filledBytes(700, 1));
+  writeFully(file, filledBytes(700, 2), 700);
   file.syncNow();
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'), 50)) assert.equal(bytes.length, 1400);
 });
 
 test('a crash in mode directories-lost keeps any subset of the unsynced directory changes', () => {
   const disk = makeDisk();
-  durableFile(disk, 'old', filled(1, 1));
+  durableFile(disk, 'old', filledBytes(1, 1));
   for (const name of ['x', 'y', 'z']) {
     const file = disk.create(name);
-    put(file, filled(1, 2), 0);
+    writeFully(file, filledBytes(1, 2), 0);
     file.syncNow();
   }
   disk.remove('old');
@@ -127,7 +127,7 @@ test('a crash in mode directories-lost keeps any subset of the unsynced director
 
 test('a crash can lose a synced file whose directory was not synced', () => {
   const disk = makeDisk();
-  put(disk.create('a'), filled(10, 1), 0);
+  writeFully(disk.create('a'), filledBytes(10, 1), 0);
   disk.open('a').syncNow();
   for (const mode of ['dropped', 'random', 'directories-lost'] as const) {
     assert.ok(outcomes(disk, mode, (each) => each.list('').length).includes(0), mode);
@@ -136,8 +136,8 @@ test('a crash can lose a synced file whose directory was not synced', () => {
 
 test('a crash keeps or loses an unsynced rename atomically', () => {
   const disk = makeDisk();
-  durableFile(disk, 'now', filled(10, 1));
-  durableFile(disk, 'new', filled(10, 2));
+  durableFile(disk, 'now', filledBytes(10, 1));
+  durableFile(disk, 'new', filledBytes(10, 2));
   disk.rename('new', 'now');
   for (const mode of ['random', 'directories-lost'] as const) {
     const seen = outcomes(disk, mode, (each) => `${each.list('').join('+')}:${contents(each, 'now')[0]}`);
@@ -150,14 +150,14 @@ test('a rename between directories is durable only after both have been synced',
   const disk = makeDisk();
   for (const directory of ['a', 'b']) disk.makeDirectory(directory);
   disk.syncDirectory('');
-  durableFile(disk, 'a/f', filled(10, 1));
+  durableFile(disk, 'a/f', filledBytes(10, 1));
   disk.rename('a/f', 'b/f');
   disk.syncDirectory('b');
   assert.deepEqual(new SimImage(disk).names(), ['a/f']);
   const both = makeDisk();
   for (const directory of ['a', 'b']) both.makeDirectory(directory);
   both.syncDirectory('');
-  durableFile(both, 'a/f', filled(10, 1));
+  durableFile(both, 'a/f', filledBytes(10, 1));
   both.rename('a/f', 'b/f');
   both.syncDirectory('b');
   both.syncDirectory('a');
@@ -183,7 +183,7 @@ function linked(): SimDisk {
   const disk = makeDisk();
   disk.makeDirectory('d');
   disk.syncDirectory('');
-  durableFile(disk, 'a', filled(5000, 1));
+  durableFile(disk, 'a', filledBytes(5000, 1));
   disk.link('a', 'd/a');
   return disk;
 }
@@ -192,8 +192,9 @@ test('a crash may lose an unsynced hard link, but never damages the linked file'
   for (const mode of LOSS_MODES) {
     const seen = new Set<number>();
     for (const restarted of outcomes(linked(), mode, (each) => each, 60)) {
-      assert.deepEqual(contents(restarted, 'a'), filled(5000, 1), mode);
-      for (const name of restarted.list('d')) assert.deepEqual(contents(restarted, `d/${name}`), filled(5000, 1), mode);
+      assert.deepEqual(contents(restarted, 'a'), filledBytes(5000, 1), mode);
+      for (const name of restarted.list('d'))
+        assert.deepEqual(contents(restarted, `d/${name}`), filledBytes(5000, 1), mode);
       seen.add(restarted.list('d').length);
     }
     const wanted = { kept: [1], dropped: [0], random: [0, 1], 'torn-last': [1], 'directories-lost': [0, 1] };
@@ -201,7 +202,7 @@ test('a crash may lose an unsynced hard link, but never damages the linked file'
     const synced = linked();
     synced.syncDirectory('d');
     for (const restarted of outcomes(synced, mode, (each) => each, 20)) {
-      assert.deepEqual(contents(restarted, 'd/a'), filled(5000, 1), mode);
+      assert.deepEqual(contents(restarted, 'd/a'), filledBytes(5000, 1), mode);
     }
   }
 });
@@ -211,7 +212,7 @@ test('a synced hard link survives a crash even if the original name was never sy
   disk.makeDirectory('d');
   disk.syncDirectory('');
   const file = disk.create('a');
-  put(file, filled(10, 1), 0);
+  writeFully(file, filledBytes(10, 1), 0);
   file.syncNow();
   disk.link('a', 'd/a');
   disk.syncDirectory('d');
@@ -234,7 +235,7 @@ test('two hard links still refer to the same file after a crash', () => {
   for (const mode of LOSS_MODES) {
     for (const restarted of outcomes(disk, mode, (each) => each, 20)) {
       assert.deepEqual(contents(restarted, 'a'), contents(restarted, 'b'), mode);
-      put(restarted.open('a'), filled(10, 9), 0);
+      writeFully(restarted.open('a'), filledBytes(10, 9), 0);
       assert.equal(contents(restarted, 'b')[0], 9, mode);
     }
   }
@@ -248,7 +249,7 @@ test('a file in a nested directory is durable only once every ancestor directory
   ];
   for (let left = 0; left <= steps.length; left++) {
     const disk = makeDisk();
-    durableFile(disk, 'table', filled(5000, 1));
+    durableFile(disk, 'table', filledBytes(5000, 1));
     disk.makeDirectory('checkpoints/monday');
     disk.link('table', 'checkpoints/monday/table');
     steps.forEach((step, i) => {
@@ -263,7 +264,7 @@ test('a file in a nested directory is durable only once every ancestor directory
 test('a crash loses all files in a directory whose own entry was not synced', () => {
   const disk = makeDisk();
   disk.makeDirectory('a/b');
-  durableFile(disk, 'a/b/f', filled(10, 1));
+  durableFile(disk, 'a/b/f', filledBytes(10, 1));
   assert.deepEqual(new SimImage(disk).names(), []);
 });
 
@@ -274,7 +275,7 @@ test('writing to a restarted disk does not change the crashed disk', () => {
   for (const mode of LOSS_MODES) {
     const restarted = disk.restart(mode);
     const file = restarted.open('a');
-    put(file, filled(20 * SECTOR, 9), 0);
+    writeFully(file, filledBytes(20 * SECTOR, 9), 0);
     file.syncNow();
   }
   assert.equal(disk.digest(), before);
@@ -283,11 +284,11 @@ test('writing to a restarted disk does not change the crashed disk', () => {
 test('disks that start from the same image are independent of each other', () => {
   const disk = overwritten();
   const image = disk.snapshot();
-  put(disk.open('a'), filled(10, 8), 0);
+  writeFully(disk.open('a'), filledBytes(10, 8), 0);
   const [one, two] = [makeDisk(2, { image }), makeDisk(3, { image })];
-  put(one.open('a'), filled(10, 7), 0);
-  assert.deepEqual(values(contents(two, 'a')), [2, 3]);
-  assert.deepEqual(values(contents(one, 'a')), [2, 3, 7]);
+  writeFully(one.open('a'), filledBytes(10, 7), 0);
+  assert.deepEqual(distinctBytes(contents(two, 'a')), [2, 3]);
+  assert.deepEqual(distinctBytes(contents(one, 'a')), [2, 3, 7]);
   assert.equal(two.inspect()[0]?.durableSizeBytes, 20 * SECTOR);
 });
 

@@ -34,8 +34,8 @@ test('5 % message loss causes no suspicion, and a member that stalls 2 s in 10 i
 });
 
 test('when a quarter of the nodes crash at once, each survivor sends under 60 messages a second', () => {
-  const { allMs, mostMessagesPerSecond, falselyDown } = measureMassFailure(60, 1);
-  assert.ok(allMs < 10_000 && mostMessagesPerSecond < 60, `${allMs} ms, ${mostMessagesPerSecond} messages a second`);
+  const { allMs, maxMessagesPerSecond, falselyDown } = measureMassFailure(60, 1);
+  assert.ok(allMs < 10_000 && maxMessagesPerSecond < 60, `${allMs} ms, ${maxMessagesPerSecond} messages a second`);
   assert.equal(falselyDown, 0);
 });
 
@@ -64,12 +64,12 @@ test('members that were marked down are marked alive again after restarting with
   }
   world.pass(3000);
   for (const victim of victims) world.crash(victim);
-  assert.ok(world.until(() => world.allHold(victims, 'down'), 20_000) < 20_000);
+  assert.ok(world.until(() => world.allSeeAs(victims, 'down'), 20_000) < 20_000);
   for (const victim of victims) {
     victim.boot = 0;
     world.start(victim);
   }
-  assert.ok(world.until(() => world.allHold(victims, 'alive'), 2000) < 2000);
+  assert.ok(world.until(() => world.allSeeAs(victims, 'alive'), 2000) < 2000);
 });
 
 test('a node that receives no messages cannot make other nodes mark a member down', () => {
@@ -92,7 +92,7 @@ test('a node that resumes after a long pause suspects no other member', () => {
     changes.filter((change) => !change.includes(': 1 ')),
     [],
   );
-  assert.ok(world.allHold(world.nodes, 'alive'));
+  assert.ok(world.allSeeAs(world.nodes, 'alive'));
 });
 
 test('a change in the gossiped status of a member reaches all other members', () => {

@@ -4,11 +4,11 @@ import { test, type TestContext } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import { SimConnection } from '../../src/network/connection.ts';
-import type { Story } from '../cluster/story.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 import { start, startRing, writeAll } from '../recovery/ring.ts';
 
-function healthOf(story: Story, at: string, id: string): string {
-  return story.node(at).gossip.statusOf(story.sim(id).actor).health;
+function healthOf(cluster: TestCluster, at: string, id: string): string {
+  return cluster.node(at).gossip.statusOf(cluster.sim(id).actor).health;
 }
 
 /** Returns a list to which the receiver and kind of each later message are appended. */
@@ -27,38 +27,38 @@ function tap(t: TestContext): string[] {
 }
 
 test('a killed leader is replaced long before gossip marks it down, and is alive again when it starts', async () => {
-  const story = await startRing('killed');
-  story.sim('a1').crash('process');
-  await writeAll(story, 'a2', 'b');
-  assert.equal(healthOf(story, 'a2', 'a1'), 'alive');
-  await story.until(() => healthOf(story, 'a2', 'a1') === 'down' && healthOf(story, 'a3', 'a1') === 'down', 5000);
-  const { accusers, silentMs } = story.node('a2').gossip.statusOf(1);
+  const cluster = await startRing('killed');
+  cluster.sim('a1').crash('process');
+  await writeAll(cluster, 'a2', 'b');
+  assert.equal(healthOf(cluster, 'a2', 'a1'), 'alive');
+  await cluster.until(() => healthOf(cluster, 'a2', 'a1') === 'down' && healthOf(cluster, 'a3', 'a1') === 'down', 5000);
+  const { accusers, silentMs } = cluster.node('a2').gossip.statusOf(1);
   assert.deepEqual(accusers, ['a2', 'a3']);
   assert.ok(silentMs >= 3500 && silentMs <= 5000, `${silentMs} ms`);
-  await start(story, 'a1');
-  await story.until(() => healthOf(story, 'a2', 'a1') === 'alive', 1000);
+  await start(cluster, 'a1');
+  await cluster.until(() => healthOf(cluster, 'a2', 'a1') === 'alive', 1000);
 });
 
 test('a member that only one node cannot reach is down for that node, but stays alive in gossip', async () => {
-  const story = await startRing('one link');
-  story.world.network.cut([story.sim('a1').host], [story.sim('a2').host]);
-  await story.until(() => story.node('a1').peers.isDown(2), 1100);
-  await story.world.pass(15_000);
-  assert.deepEqual([healthOf(story, 'a1', 'a2'), healthOf(story, 'a2', 'a1')], ['alive', 'alive']);
-  assert.equal(story.node('a2').gossip.figures().denials, 0);
+  const cluster = await startRing('one link');
+  cluster.world.network.cut([cluster.sim('a1').host], [cluster.sim('a2').host]);
+  await cluster.until(() => cluster.node('a1').peers.isDown(2), 1100);
+  await cluster.world.pass(15_000);
+  assert.deepEqual([healthOf(cluster, 'a1', 'a2'), healthOf(cluster, 'a2', 'a1')], ['alive', 'alive']);
+  assert.equal(cluster.node('a2').gossip.figures().denials, 0);
 });
 
 test('an idle ring of twelve sends only gossip, and every node still detects an isolated member', async (t) => {
-  const story = await startRing('idle', { nodes: 12 });
-  await story.world.pass(1000);
+  const cluster = await startRing('idle', { nodes: 12 });
+  await cluster.world.pass(1000);
   const sent = tap(t);
-  await story.world.pass(1000);
+  await cluster.world.pass(1000);
   assert.deepEqual(
     sent.filter((line) => !line.endsWith('gossip')),
     [],
   );
   assert.ok(sent.length <= 12 * 42, `${sent.length} messages`);
-  story.cutOff('a12');
-  const others = story.world.members.slice(0, -1);
-  await story.until(() => others.every(({ running }) => running.peers.isDown(12)), 3500);
+  cluster.cutOff('a12');
+  const others = cluster.world.members.slice(0, -1);
+  await cluster.until(() => others.every(({ running }) => running.peers.isDown(12)), 3500);
 });

@@ -4,8 +4,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { Level } from '@torc/base/level';
-import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
+import type { Level } from '@torc/base/consistency-level';
+import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
 const page = readFileSync(new URL('../../../../docs/using/locks-and-counters.md', import.meta.url), 'utf8');
 
@@ -21,18 +21,21 @@ test('the documentation lists a DEL on the minority side at the levels one, quor
 
 for (const [, level = '', reply, fate] of rows) {
   test(`a DEL at ${level} on the minority side answers ${reply}, and the lock of the majority is ${fate}`, async () => {
-    const story = await Story.start({ seed: 'locks', members: nodesOf('a', 3), copies: 3 });
-    await story.write('a1', 'other', 'v', 'all');
-    const cut = story.cutOff('a3');
-    await story.world.pass(3000);
-    const acquire = { kind: 'compare-and-set', db: LATEST, key: 'lock', value: 'owner', isPlain: false } as const;
-    assert.equal((await story.world.settle(story.sim('a1').ask({ ...acquire, level: 'strict' }))).outcome, 'applied');
-    await story.world.pass(100);
-    assert.deepEqual(story.held('a3', 'lock'), []);
-    const { outcome, code } = await story.write('a3', 'lock', undefined, level as Level);
+    const cluster = await TestCluster.start({ seed: 'locks', members: nodesInDc('a', 3), replicaCount: 3 });
+    await cluster.write('a1', 'other', 'v', 'all');
+    const cut = cluster.cutOff('a3');
+    await cluster.world.pass(3000);
+    const acquire = { kind: 'compare-and-set', db: LWW_DB, key: 'lock', value: 'owner', isPlain: false } as const;
+    assert.equal(
+      (await cluster.world.settle(cluster.sim('a1').ask({ ...acquire, level: 'strict' }))).outcome,
+      'applied',
+    );
+    await cluster.world.pass(100);
+    assert.deepEqual(cluster.storedValues('a3', 'lock'), []);
+    const { outcome, code } = await cluster.write('a3', 'lock', undefined, level as Level);
     assert.equal(code ?? outcome, reply === '0' ? 'applied' : 'UNAVAILABLE');
     cut.heal();
-    await story.until(() => story.node('a3').leaders.hintCount === 0);
-    assert.deepEqual(valuesOf(await story.read('a1', 'lock', 'strict')), fate === 'kept' ? ['owner'] : []);
+    await cluster.until(() => cluster.node('a3').leaders.hintCount === 0);
+    assert.deepEqual(valuesOf(await cluster.read('a1', 'lock', 'strict')), fate === 'kept' ? ['owner'] : []);
   });
 }

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertRead, isCaughtUp, KEYS, start, startRing, writeAll } from '../recovery/ring.ts';
+import { assertAllKeysRead, isCaughtUp, KEYS, start, startRing, writeAll } from '../recovery/ring.ts';
 
 const CASES = [
   { restarts: 1, gapMs: 2000 },
@@ -13,23 +13,23 @@ const CASES = [
 
 for (const { restarts, gapMs } of CASES) {
   test(`a write ${gapMs} ms later on the minority side wins after a member was killed (${restarts}x)`, async () => {
-    const story = await startRing(`order killed ${restarts} ${gapMs}`);
-    const cut = story.cutOff('a3');
-    await story.world.pass(3000);
+    const cluster = await startRing(`order killed ${restarts} ${gapMs}`);
+    const cut = cluster.cutOff('a3');
+    await cluster.world.pass(3000);
     for (let n = 0; n < restarts; n += 1) {
       // This write is stored as a hint, so a1 assigns its timestamp regardless of which node is the leader.
-      assert.equal((await story.write('a1', 'other', 'before the restart', 'one')).outcome, 'applied');
-      story.sim('a1').crash('process');
-      await start(story, 'a1');
-      await story.until(
-        () => story.node('a1').leaders.overview.follows + story.node('a1').leaders.overview.leads === 4,
+      assert.equal((await cluster.write('a1', 'other', 'before the restart', 'one')).outcome, 'applied');
+      cluster.sim('a1').crash('process');
+      await start(cluster, 'a1');
+      await cluster.until(
+        () => cluster.node('a1').leaders.overview.follows + cluster.node('a1').leaders.overview.leads === 4,
       );
     }
-    await writeAll(story, 'a1', 'earlier');
-    await story.world.pass(gapMs);
-    await story.world.settle(Promise.all(KEYS.map((key) => story.writing('a3', key, 'later', 'one'))));
+    await writeAll(cluster, 'a1', 'earlier');
+    await cluster.world.pass(gapMs);
+    await cluster.world.settle(Promise.all(KEYS.map((key) => cluster.startWrite('a3', key, 'later', 'one'))));
     cut.heal();
-    await story.until(() => isCaughtUp(story) && story.node('a3').leaders.hintCount === 0);
-    await assertRead(story, 'a1', 'later');
+    await cluster.until(() => isCaughtUp(cluster) && cluster.node('a3').leaders.hintCount === 0);
+    await assertAllKeysRead(cluster, 'a1', 'later');
   });
 }

@@ -1,15 +1,15 @@
 /** Work that began under a database's old layout must not harm its keys under the new one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { closureOf, type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
+import { closedDatabasesOf, type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
-import { GrowthApi } from '@torc/node/admin/growth-api';
-import { rangesIn } from '@torc/node/replication/copies/change-list';
+import { MembershipApi } from '@torc/node/admin/membership-api';
+import { rangesIn } from '@torc/node/replication/replica-store/change-list';
 import { bucketAt, pageBucketOf } from '@torc/storage/key';
-import { STATE_STRAY_KEYS } from '@torc/storage/state-names';
+import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import type { Reply } from '@torc/wire/resp/reply';
-import { smallRing } from '../../src/bugs/small-ring.ts';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
@@ -19,7 +19,7 @@ const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
 
 async function newRing(): Promise<ClusterWorld> {
   const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
-  const { world } = smallRing(1, 'layout leftovers', shape);
+  const { world } = createSmallRing(1, 'layout leftovers', shape);
   await world.start();
   await world.pass(2500);
   return world;
@@ -28,7 +28,7 @@ async function newRing(): Promise<ClusterWorld> {
 /** Returns the result as JSON. */
 async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
   const at = world.members[0] as SimMember;
-  const api = new DatabaseApi(at.running, new GrowthApi(at.running, at.clock), at.clock);
+  const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
   return JSON.stringify(await world.settle(at.serve(() => api.setLayout([DB], layout), 20_000)));
 }
 
@@ -48,7 +48,7 @@ function keyCount({ running }: SimMember): number {
   return running.node.engine.valueCount(DB);
 }
 
-function allCopies(world: ClusterWorld): number {
+function totalKeyCount(world: ClusterWorld): number {
   return world.members.reduce((sum, member) => sum + keyCount(member), 0);
 }
 
@@ -57,7 +57,7 @@ test('the pending deletion of a moved partition does not affect a database that 
   let resume = (): void => {};
   const ended = new Promise<void>((resolve) => (resume = resolve));
   for (const { running } of world.members) {
-    const { copies, partitions } = running.leaders;
+    const { store: copies, partitions } = running.leaders;
     // Deletions wait for this promise.
     Object.defineProperty(running.node.engine.parts.dropping, 'ended', { value: ended });
     for (const { partition } of partitions.all()) if (!copies.holds(partition)) copies.drop(partition);
@@ -66,7 +66,7 @@ test('the pending deletion of a moved partition does not affect a database that 
   assert.equal(await ask(world, SET_ALL), 'OK');
   resume();
   await world.pass(3000);
-  assert.equal(allCopies(world), 3 * KEYS.length);
+  assert.equal(totalKeyCount(world), 3 * KEYS.length);
 });
 
 test('a catch-up in progress omits a database that unsharding has moved out of the partition', async () => {
@@ -75,7 +75,7 @@ test('a catch-up in progress omits a database that unsharding has moved out of t
   const ranges = leaders.partitions.rangesOf(0);
   const covered = async (): Promise<number[]> => {
     for (; ; await world.pass(5)) {
-      const page = leaders.copies.page(0, undefined, ranges);
+      const page = leaders.store.page(0, undefined, ranges);
       if (page !== undefined) return rangesIn(page.changes).map(({ from }) => bucketAt(from, 0));
     }
   };
@@ -92,7 +92,7 @@ test('unsharding keeps the database closed while a member has a partly received 
   assert.match(await setLayout(world, 'unsharded'), /a2 is receiving a copy.*stay closed/);
   isCopying = false;
   await changeLayout(world, 'unsharded');
-  assert.equal(closureOf(world.topology), undefined);
+  assert.equal(closedDatabasesOf(world.topology), undefined);
 });
 
 /** Starts a member, cut off, on a disk that has keys from before the database was emptied and sharded again. */
@@ -117,15 +117,15 @@ test('a disk from before a sharding drops its stale keys, even if it crashes on 
   // The member stores the new topology, but never gets as far as applying it.
   const { maintenance } = outdated.running.leaders.leadership ?? assert.fail('replication has not begun');
   maintenance.discard = (): void => {};
-  outdated.running.leaders.copies.drop = (): void => {};
+  outdated.running.leaders.store.drop = (): void => {};
   outdated.running.node.engine.setStatesLater = (): void => {};
   cut.heal();
   while (layoutOf(outdated.running.ring.topology, DB) === 'unsharded') await world.pass(1);
   outdated.crash('process');
   await world.settle(outdated.start());
   await world.pass(15_000);
-  assert.equal(allCopies(world), 0);
-  assert.equal(outdated.running.node.engine.state(STATE_STRAY_KEYS), 0);
+  assert.equal(totalKeyCount(world), 0);
+  assert.equal(outdated.running.node.engine.state(STATE_HAS_STRAY_KEYS), 0);
 });
 
 test('a member with a disk from before a sharding drops stale keys and delivers its hinted MSET', async () => {
@@ -137,5 +137,5 @@ test('a member with a disk from before a sharding drops stale keys and delivers 
   cut.heal();
   await world.pass(15_000);
   assert.equal(await ask(world, ['EXISTS', ...KEYS]), KEYS.length);
-  assert.equal(allCopies(world), 3 * KEYS.length);
+  assert.equal(totalKeyCount(world), 3 * KEYS.length);
 });

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
-import { attemptOf, hasStagingClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { switchAttemptOf, hasStagingClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
-import { requireRoom } from '@torc/node/admin/layout-requests';
+import { requireDiskSpace } from '@torc/node/admin/layout-requests';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
-import { askAt } from '../../src/bugs/list-client.ts';
-import { smallRing } from '../../src/bugs/small-ring.ts';
+import { sendPipeline } from '../../src/workloads/list-client.ts';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
-import { unhealed } from '../../src/cluster/healed.ts';
-import { askGrowth } from '../../src/cluster/operator.ts';
+import { convergenceProblems } from '../../src/cluster/convergence.ts';
+import { callMembershipApi } from '../../src/cluster/operator.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
 const GIB = 2 ** 30;
@@ -18,11 +18,13 @@ const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 
 async function filledRing(members: number, lacks: readonly string[] = []): Promise<ClusterWorld> {
   const racks = Array.from({ length: members }, (_, n) => `r${n}`);
-  const { world } = smallRing(1, 'layout requests', { racks, partitionBits: 2 });
+  const { world } = createSmallRing(1, 'layout requests', { racks, partitionBits: 2 });
   memberAt(world, 1).lacks = lacks;
   await world.start();
   await world.pass(1500);
-  assert.deepEqual(await askAt(world, memberAt(world, 0), `MSET ${KEYS.map((key) => `${key} v`).join(' ')}`), ['OK']);
+  assert.deepEqual(await sendPipeline(world, memberAt(world, 0), `MSET ${KEYS.map((key) => `${key} v`).join(' ')}`), [
+    'OK',
+  ]);
   return world;
 }
 
@@ -34,7 +36,7 @@ function memberAt({ members }: ClusterWorld, index: number): SimMember {
 async function ask(world: ClusterWorld, work: (api: DatabaseApi) => Promise<unknown>, index = 0): Promise<string> {
   const at = memberAt(world, index);
   return JSON.stringify(
-    await world.settle(askGrowth(at, (growth) => work(new DatabaseApi(at.running, growth, at.clock)))),
+    await world.settle(callMembershipApi(at, (growth) => work(new DatabaseApi(at.running, growth, at.clock)))),
   );
 }
 
@@ -49,7 +51,7 @@ async function until(world: ClusterWorld, what: string, holds: () => boolean, st
   }
 }
 
-function copies({ members }: ClusterWorld): number {
+function totalKeyCount({ members }: ClusterWorld): number {
   return members.reduce((sum, { running }) => sum + running.node.engine.valueCount(0), 0);
 }
 
@@ -60,22 +62,22 @@ test('blocked clients, watches, scans and expiries keep working through unshardi
   for (const layout of ['unsharded', 'sharded'] as const) {
     blocked.send(commandBytes(['BLPOP', 'a', 'b', '0']));
     watching.send(commandBytes(['WATCH', 'key0']));
-    const [first = ''] = await askAt(world, at, 'SCAN 0 COUNT 4 MATCH key*', 'SET brief v PX 1500');
+    const [first = ''] = await sendPipeline(world, at, 'SCAN 0 COUNT 4 MATCH key*', 'SET brief v PX 1500');
     await change(world, layout);
 
     const scanned = new Set<string>();
     for (let [cursor, ...keys] = first.split(' '); ; ) {
       for (const key of keys) if (key !== '') scanned.add(key);
       if (cursor === '0') break;
-      [cursor, ...keys] = (await askAt(world, at, `SCAN ${cursor} MATCH key*`)).join().split(' ');
+      [cursor, ...keys] = (await sendPipeline(world, at, `SCAN ${cursor} MATCH key*`)).join().split(' ');
     }
     assert.deepEqual([...scanned].sort(), KEYS.toSorted());
-    await askAt(world, at, 'RPUSH b job', 'SET key0 changed');
+    await sendPipeline(world, at, 'RPUSH b job', 'SET key0 changed');
     for (const words of [['MULTI'], ['SET', 'key0', 'stale'], ['EXEC']]) watching.send(commandBytes(words));
     await until(world, 'the clients are answered', () => blocked.received.length > 0 && watching.received.length === 4);
     assert.ok(Array.isArray(blocked.received.pop()));
     assert.equal(watching.received.splice(0).at(-1), null);
-    await until(world, 'the key expires unread', () => copies(world) === 3 * KEYS.length);
+    await until(world, 'the key expires unread', () => totalKeyCount(world) === 3 * KEYS.length);
   }
 });
 
@@ -85,11 +87,11 @@ test('another voter completes an unsharding whose initiator crashed, once that m
   await until(
     world,
     'another member pauses',
-    () => attemptOf(memberAt(world, 1).running.ring.topology) !== undefined,
+    () => switchAttemptOf(memberAt(world, 1).running.ring.topology) !== undefined,
     1,
   );
   memberAt(world, 0).crash('process');
-  assert.deepEqual(await askAt(world, memberAt(world, 1), 'INCR n'), ['1']);
+  assert.deepEqual(await sendPipeline(world, memberAt(world, 1), 'INCR n'), ['1']);
   assert.match(await ask(world, (api) => api.list(), 1), /"layout":"unsharded",.*"obstacle":"a1 is unreachable/);
   await world.settle(memberAt(world, 0).start());
   await until(world, 'the change ends', () => layoutOf(world.topology, 0) === 'unsharded');
@@ -100,15 +102,15 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
   const isStaged = (): boolean =>
     hasStagingClass(world.topology) && world.topology.buckets[0]?.placementClass.includes('staging') === true;
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
-  await until(world, 'replicas are copied', () => isStaged() && copies(world) > 3 * KEYS.length);
+  await until(world, 'replicas are copied', () => isStaged() && totalKeyCount(world) > 3 * KEYS.length);
   const writer = memberAt(world, 0).connectRaw();
   writer.send(commandBytes(['SET', 'key0', 'staged']));
   assert.doesNotMatch(await ask(world, (api) => api.cancel([0])), /refused/);
-  await until(world, 'the ring settles', () => unhealed(world, []).length === 0);
+  await until(world, 'the ring settles', () => convergenceProblems(world, []).length === 0);
   writer.send(commandBytes(['WAIT', '2', '100']));
   await world.pass(200);
   assert.deepEqual(writer.received, ['OK', 2]);
-  assert.deepEqual([world.topology.buckets[0]?.placementClass, copies(world)], ['main', 3 * KEYS.length]);
+  assert.deepEqual([world.topology.buckets[0]?.placementClass, totalKeyCount(world)], ['main', 3 * KEYS.length]);
   assert.match(await ask(world, (api) => api.cancel([0])), /none of these databases is changing/);
 
   await change(world, 'unsharded');
@@ -124,11 +126,11 @@ test('a member of release 0.2 prevents unsharding, and the topology keeps its fo
 });
 
 test('unsharding is refused if a member could not hold the whole database', () => {
-  const { topology } = smallRing(1, 'room', { racks: ['a', 'b', 'c', 'd', 'e'], partitionBits: 3 }).world;
+  const { topology } = createSmallRing(1, 'room', { racks: ['a', 'b', 'c', 'd', 'e'], partitionBits: 3 }).world;
   // Five members with 6 GiB each hold three copies of 10 GiB. Three of them need 4 GiB more, and a reserve of 2.5 GiB.
   const check = (freeBytes: number): void => {
     const space = { storedBytes: 6 * GIB, freeBytes, databases: [{ db: 0, bytes: 6 * GIB }] };
-    requireRoom(topology, [0], new Map(topology.members.map(({ actor }) => [actor, space])));
+    requireDiskSpace(topology, [0], new Map(topology.members.map(({ actor }) => [actor, space])));
   };
   check(6.5 * GIB);
   assert.throws(() => check(6 * GIB), /would need 6656 MiB of free space, but has 6144 MiB/);

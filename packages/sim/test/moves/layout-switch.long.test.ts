@@ -1,21 +1,30 @@
 /** Databases with data change their layout while they serve. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runOutdatedSwitch, runSwitchingRing, SWITCH_FAULTS } from '../../src/bugs/switching-ring.ts';
+import {
+  runOutdatedDiskScenario,
+  runOnlineShardingWorkload,
+  SHARDING_FAULTS,
+} from '../../src/workloads/online-sharding.ts';
 
 for (const members of [3, 5]) {
   test(`unsharding and sharding on ${members} members fail no command and delay none for a second`, async () => {
-    const { acknowledgedWrites, violations } = await runSwitchingRing({ seed: 1, members, changes: 2, faults: [] });
+    const { acknowledgedWrites, violations } = await runOnlineShardingWorkload({
+      seed: 1,
+      members,
+      changes: 2,
+      faults: [],
+    });
     assert.deepEqual(violations, []);
     assert.ok(acknowledgedWrites >= 50, `only ${acknowledgedWrites} writes were acknowledged`);
   });
 
   test(`unsharding and sharding on ${members} members lose no write under faults`, async () => {
-    const { attemptsGivenUp, violations } = await runSwitchingRing({
+    const { attemptsGivenUp, violations } = await runOnlineShardingWorkload({
       seed: 1,
       members,
       changes: members === 3 ? 12 : 4,
-      faults: SWITCH_FAULTS,
+      faults: SHARDING_FAULTS,
     });
     assert.deepEqual(violations, []);
     assert.ok(attemptsGivenUp > 0);
@@ -23,5 +32,5 @@ for (const members of [3, 5]) {
 }
 
 test('a member that starts on a disk from before a layout change receives the writes that it lacks', async () => {
-  assert.deepEqual(await runOutdatedSwitch(1), []);
+  assert.deepEqual(await runOutdatedDiskScenario(1), []);
 });

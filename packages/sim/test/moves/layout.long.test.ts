@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DatabaseApi } from '@torc/node/admin/database-api';
-import { GrowthApi } from '@torc/node/admin/growth-api';
-import { runChangingLayout } from '../../src/bugs/changing-layout.ts';
-import { smallRing } from '../../src/bugs/small-ring.ts';
+import { MembershipApi } from '@torc/node/admin/membership-api';
+import { runEmptyShardingWorkload } from '../../src/workloads/empty-database-sharding.ts';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
 test('resharding a mostly empty database loses no write while members crash or lose their disks', async () => {
-  const { changes, violations, writes } = await runChangingLayout({ seed: 1, hasFaults: true });
+  const { changes, violations, writes } = await runEmptyShardingWorkload({ seed: 1, hasFaults: true });
   assert.deepEqual(violations, []);
   assert.ok(changes >= 3 && writes >= 10, `only ${changes} changes and ${writes} writes succeeded`);
 });
 
 test('a database cannot be unsharded while a member runs an earlier release', async () => {
-  const { world } = smallRing(1, 'mixed releases', { racks: ['r', 'r', 'r'], partitionBits: 2 });
+  const { world } = createSmallRing(1, 'mixed releases', { racks: ['r', 'r', 'r'], partitionBits: 2 });
   const [at, old] = world.members as [SimMember, SimMember];
   old.lacks = ['databases'];
   await world.start();
   await world.pass(2500);
-  const api = new DatabaseApi(at.running, new GrowthApi(at.running, at.clock), at.clock);
+  const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
   const refusal = await world.settle(at.serve(() => api.setLayout([0], 'unsharded')));
   assert.match(JSON.stringify(refusal), /a2 runs a release without unsharded databases: upgrade/);
   assert.equal(world.topology.formatNumber, 2);

@@ -9,13 +9,13 @@ import type {
 } from '@torc/base/ports/transport';
 
 /** A bug's hooks: on receiving, on sending, or on the transport itself. */
-export interface Plant {
+export interface TransportBug {
   readonly receiving?: (handler: ConnectionHandler) => ConnectionHandler;
   readonly sending?: (connection: Connection) => Partial<Pick<Connection, 'send' | 'close'>>;
   readonly transport?: (sound: Transport) => Partial<Transport>;
 }
 
-export const PLANTS: Readonly<Record<string, () => Plant>> = {
+export const TRANSPORT_BUGS: Readonly<Record<string, () => TransportBug>> = {
   'two messages are reordered': () => ({
     receiving(handler) {
       let held: Uint8Array | undefined;
@@ -215,7 +215,9 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
     },
   }),
   'the opened callback never runs': () => ({ receiving: (handler) => passing(handler, { opened: () => {} }) }),
-  'closing the transport leaves its connections open': () => ({ transport: () => ({ close: () => Promise.resolve() }) }),
+  'closing the transport leaves its connections open': () => ({
+    transport: () => ({ close: () => Promise.resolve() }),
+  }),
   'a node can connect to its own address': () => ({
     transport: (sound) => ({
       connect(address: string, kind: ConnectionKind, handler: ConnectionHandler) {
@@ -226,7 +228,7 @@ export const PLANTS: Readonly<Record<string, () => Plant>> = {
 };
 
 /** A transport that has the bug `plant`, and is otherwise correct. */
-export function broken(sound: Transport, plant: Plant): Transport {
+export function withBug(sound: Transport, plant: TransportBug): Transport {
   const receiving = plant.receiving ?? ((handler) => handler);
   const sending = (connection: Connection): Connection => proxy(connection, plant.sending?.(connection) ?? {});
   return {

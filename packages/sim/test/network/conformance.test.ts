@@ -1,16 +1,16 @@
 /** Runs the conformance suite on the simulated transport, including with random faults. */
 import { test } from 'node:test';
 import { TRANSPORT_CASES } from '@torc/testkit/conformance/transport';
-import { transportBench } from './bench.ts';
+import { createTransportFixture } from './fixtures.ts';
 
 const CRUEL_SEEDS = 8;
 
 for (const each of TRANSPORT_CASES) {
-  test(`transport: ${each.name}`, () => each.run(async () => transportBench(1)));
+  test(`transport: ${each.name}`, () => each.run(async () => createTransportFixture(1)));
   test(`transport on an unreliable network: ${each.name}`, async () => {
     for (let seed = 1; seed <= CRUEL_SEEDS; seed++) {
       try {
-        await each.run(async () => transportBench(seed, { isCruel: true }));
+        await each.run(async () => createTransportFixture(seed, { isCruel: true }));
       } catch (error: unknown) {
         throw new Error(`seed ${seed}`, { cause: error });
       }

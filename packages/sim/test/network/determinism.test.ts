@@ -6,21 +6,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { Trace } from '../../src/cluster/trace.ts';
-import { CRUEL_NETWORK } from '../../src/network/settings.ts';
+import { UNRELIABLE_NETWORK } from '../../src/network/settings.ts';
 import { SimRandom } from '../../src/random.ts';
-import { World } from './world.ts';
+import { TestNetwork } from './test-network.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
 /** Runs a random program that exercises every call and every fault. */
-async function life(seed: number): Promise<{ hash: string; count: number; log: string }> {
+async function runWorkload(seed: number): Promise<{ hash: string; count: number; log: string }> {
   const lines: string[] = [];
   const trace = new Trace(
     () => 0,
     (line) => void lines.push(line),
   );
   const hosts = NAMES.map((name, i) => ({ name, rack: `r${i % 2}`, dc: i < 3 ? 'east' : 'west' }));
-  const world = new World(hosts, { seed, settings: CRUEL_NETWORK, trace });
+  const world = new TestNetwork(hosts, { seed, settings: UNRELIABLE_NETWORK, trace });
   const program = new SimRandom(seed).fork('program');
   const connections: Connection[] = [];
   const boots = new Map<string, number>();
@@ -59,7 +59,7 @@ async function life(seed: number): Promise<{ hash: string; count: number; log: s
 
 test('the same seed and calls produce an identical network trace', async () => {
   for (const seed of [1, 2, 3, 4]) {
-    const [first, second] = [await life(seed), await life(seed)];
+    const [first, second] = [await runWorkload(seed), await runWorkload(seed)];
     assert.ok(first.count > 200, `${first.count} events`);
     assert.deepEqual(first, second);
   }
@@ -67,7 +67,7 @@ test('the same seed and calls produce an identical network trace', async () => {
 
 test('different seeds produce different network traces', async () => {
   const hashes = new Set<string>();
-  for (let seed = 1; seed <= 10; seed++) hashes.add((await life(seed)).hash);
+  for (let seed = 1; seed <= 10; seed++) hashes.add((await runWorkload(seed)).hash);
   assert.equal(hashes.size, 10);
 });
 
@@ -83,10 +83,12 @@ test('the trace hash depends on the times, texts and order of the events', () =>
 });
 
 test('trace text is built only if the network has a trace sink', () => {
-  const world = new World(['a', 'b']);
+  const world = new TestNetwork(['a', 'b']);
   world.network.trace(() => assert.fail('a text was made'));
   const heard: string[] = [];
-  const told = new World(['a', 'b'], { trace: { event: (timeMs, text) => void heard.push(`${timeMs} ${text}`) } });
+  const told = new TestNetwork(['a', 'b'], {
+    trace: { event: (timeMs, text) => void heard.push(`${timeMs} ${text}`) },
+  });
   told.network.trace(() => 'something');
   assert.equal(heard.at(-1), '0 something');
 });

@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { isAgreed } from '@torc/cluster/topology/topology';
-import { TopologyMaker } from '@torc/node/membership/topology-maker';
-import type { Story } from '../cluster/story.ts';
-import { assertHeld, assertRead, isCaughtUp, replaceDisks, restart, start, startRing } from './ring.ts';
+import { usesTopologyVoting } from '@torc/cluster/topology/topology';
+import { TopologyEditor } from '@torc/node/membership/topology-editor';
+import type { TestCluster } from '../cluster/test-cluster.ts';
+import { assertStored, assertAllKeysRead, isCaughtUp, replaceDisks, restart, start, startRing } from './ring.ts';
 
 const FIVE = ['a1', 'a2', 'a3', 'a4', 'a5'];
 
@@ -16,100 +16,100 @@ async function ringWithAuthority(
   t: TestContext,
   seed: string,
   nodes = 3,
-): Promise<{ story: Story; allowHandOver: () => void }> {
-  const { mock } = t.mock.method(TopologyMaker.prototype, 'round', () => {});
-  const story = await startRing(seed, { hasFixedAuthority: true, nodes, copies: nodes });
-  return { story, allowHandOver: () => mock.restore() };
+): Promise<{ cluster: TestCluster; allowHandOver: () => void }> {
+  const { mock } = t.mock.method(TopologyEditor.prototype, 'round', () => {});
+  const cluster = await startRing(seed, { hasFixedAuthority: true, nodes, replicaCount: nodes });
+  return { cluster, allowHandOver: () => mock.restore() };
 }
 
-function agreeing({ world }: Story): string[] {
+function agreeing({ world }: TestCluster): string[] {
   return world.members
-    .filter(({ member }) => member !== undefined && isAgreed(member.ring.topology))
+    .filter(({ member }) => member !== undefined && usesTopologyVoting(member.ring.topology))
     .map(({ id }) => id);
 }
 
-function numbersAt(story: Story, id: string): number[] {
-  return story.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
+function numbersAt(cluster: TestCluster, id: string): number[] {
+  return cluster.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
 test('the fixed authority lets lost disks be rebuilt, and later hands the topology to the voters', async (t) => {
-  const { story, allowHandOver } = await ringWithAuthority(t, 'upgrade');
+  const { cluster, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
-    await restart(story, id);
-    await story.until(() => isCaughtUp(story));
-    await replaceDisks(story, id);
-    await story.until(() => isCaughtUp(story));
-    assertHeld(story, id, 'a');
+    await restart(cluster, id);
+    await cluster.until(() => isCaughtUp(cluster));
+    await replaceDisks(cluster, id);
+    await cluster.until(() => isCaughtUp(cluster));
+    assertStored(cluster, id, 'a');
   }
-  await story.world.pass(3000);
-  assert.deepEqual(agreeing(story), []);
-  const numbers = numbersAt(story, 'a1');
+  await cluster.world.pass(3000);
+  assert.deepEqual(agreeing(cluster), []);
+  const numbers = numbersAt(cluster, 'a1');
   allowHandOver();
-  await story.until(() => agreeing(story).length === 3);
-  assert.deepEqual(numbersAt(story, 'a3'), numbers, 'no partition needs an election for it');
+  await cluster.until(() => agreeing(cluster).length === 3);
+  assert.deepEqual(numbersAt(cluster, 'a3'), numbers, 'no partition needs an election for it');
   assert.deepEqual(
-    story.node('a3').ring.topology.history?.map(({ by, text }) => [by, text]),
+    cluster.node('a3').ring.topology.history?.map(({ by, text }) => [by, text]),
     [['a1', 'the voters take over']],
   );
-  await replaceDisks(story, 'a1');
-  await story.until(() => isCaughtUp(story));
-  await assertRead(story, 'a1', 'a');
+  await replaceDisks(cluster, 'a1');
+  await cluster.until(() => isCaughtUp(cluster));
+  await assertAllKeysRead(cluster, 'a1', 'a');
 });
 
 test('the voters do not change the topology while the fixed authority is down', async (t) => {
-  const { story, allowHandOver } = await ringWithAuthority(t, 'authority down', 5);
-  const { epoch } = story.node('a2').ring;
-  story.sim('a1').crash('process');
+  const { cluster, allowHandOver } = await ringWithAuthority(t, 'authority down', 5);
+  const { epoch } = cluster.node('a2').ring;
+  cluster.sim('a1').crash('process');
   allowHandOver();
-  await replaceDisks(story, 'a5');
-  await story.world.pass(5000);
-  assert.deepEqual([story.node('a2').ring.epoch, story.node('a5').recoveryStatus.state], [epoch, 'suspect']);
-  await start(story, 'a1');
-  await story.until(() => isCaughtUp(story) && agreeing(story).length === 5);
-  assertHeld(story, 'a5', 'a');
+  await replaceDisks(cluster, 'a5');
+  await cluster.world.pass(5000);
+  assert.deepEqual([cluster.node('a2').ring.epoch, cluster.node('a5').recoveryStatus.state], [epoch, 'suspect']);
+  await start(cluster, 'a1');
+  await cluster.until(() => isCaughtUp(cluster) && agreeing(cluster).length === 5);
+  assertStored(cluster, 'a5', 'a');
 });
 
 test('an operator can replace a fixed authority that is permanently down', async (t) => {
-  const { story, allowHandOver } = await ringWithAuthority(t, 'authority gone');
-  story.sim('a1').crash('process');
+  const { cluster, allowHandOver } = await ringWithAuthority(t, 'authority gone');
+  cluster.sim('a1').crash('process');
   allowHandOver();
-  await story.until(() => ['a2', 'a3'].every((id) => story.node(id).recoveryStatus.state === 'sound'));
-  assert.equal(await story.world.settle(story.node('a2').changes.recover([1])), true);
-  await story.until(() => agreeing(story).length === 2);
-  assert.deepEqual(story.node('a3').ring.topology.voters, [2]);
-  await assertRead(story, 'a3', 'a');
+  await cluster.until(() => ['a2', 'a3'].every((id) => cluster.node(id).recoveryStatus.state === 'sound'));
+  assert.equal(await cluster.world.settle(cluster.node('a2').changes.recover([1])), true);
+  await cluster.until(() => agreeing(cluster).length === 2);
+  assert.deepEqual(cluster.node('a3').ring.topology.voters, [2]);
+  await assertAllKeysRead(cluster, 'a3', 'a');
 });
 
 test('a fixed authority that lost its disk waits for the only member that knows of its hand-over', async (t) => {
-  const { story, allowHandOver } = await ringWithAuthority(t, 'half handed over', 5);
-  const { epoch } = story.node('a1').ring;
+  const { cluster, allowHandOver } = await ringWithAuthority(t, 'half handed over', 5);
+  const { epoch } = cluster.node('a1').ring;
   let cut: { heal(): void } | undefined;
-  story.node('a1').ring.onChange(() => void (cut ??= story.cutOff('a1', 'a2')));
+  cluster.node('a1').ring.onChange(() => void (cut ??= cluster.cutOff('a1', 'a2')));
   allowHandOver();
-  await story.until(() => agreeing(story).length === 2);
-  for (const id of FIVE) story.sim(id).crash('process');
+  await cluster.until(() => agreeing(cluster).length === 2);
+  for (const id of FIVE) cluster.sim(id).crash('process');
   cut?.heal();
-  await start(story, 'a3', 'a4', 'a5');
-  await replaceDisks(story, 'a1');
-  await story.world.pass(5000);
-  assert.deepEqual([story.node('a1').ring.epoch, story.node('a1').recoveryStatus.state], [epoch, 'suspect']);
-  await start(story, 'a2');
-  await story.until(() => isCaughtUp(story));
-  assert.deepEqual(agreeing(story), FIVE);
+  await start(cluster, 'a3', 'a4', 'a5');
+  await replaceDisks(cluster, 'a1');
+  await cluster.world.pass(5000);
+  assert.deepEqual([cluster.node('a1').ring.epoch, cluster.node('a1').recoveryStatus.state], [epoch, 'suspect']);
+  await start(cluster, 'a2');
+  await cluster.until(() => isCaughtUp(cluster));
+  assert.deepEqual(agreeing(cluster), FIVE);
 });
 
 test('a fixed authority that lost its disk does not reuse placement numbers that only it knew', async (t) => {
-  const { story } = await ringWithAuthority(t, 'twice');
-  const { epoch } = story.node('a1').ring;
+  const { cluster } = await ringWithAuthority(t, 'twice');
+  const { epoch } = cluster.node('a1').ring;
   let cut: { heal(): void } | undefined;
-  story.node('a1').ring.onChange(() => void (cut ??= story.cutOff('a1')));
-  await replaceDisks(story, 'a2');
-  await story.until(() => story.node('a1').ring.epoch > epoch);
-  const given = numbersAt(story, 'a1');
-  for (const id of ['a1', 'a2', 'a3']) story.sim(id).crash('process');
+  cluster.node('a1').ring.onChange(() => void (cut ??= cluster.cutOff('a1')));
+  await replaceDisks(cluster, 'a2');
+  await cluster.until(() => cluster.node('a1').ring.epoch > epoch);
+  const given = numbersAt(cluster, 'a1');
+  for (const id of ['a1', 'a2', 'a3']) cluster.sim(id).crash('process');
   cut?.heal();
-  await start(story, 'a2', 'a3');
-  await replaceDisks(story, 'a1');
-  await story.until(() => story.node('a1').recoveryStatus.isCleared);
-  assert.ok(numbersAt(story, 'a1').every((number, at) => number > (given[at] as number)));
+  await start(cluster, 'a2', 'a3');
+  await replaceDisks(cluster, 'a1');
+  await cluster.until(() => cluster.node('a1').recoveryStatus.isCleared);
+  assert.ok(numbersAt(cluster, 'a1').every((number, at) => number > (given[at] as number)));
 });

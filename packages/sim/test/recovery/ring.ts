@@ -1,69 +1,81 @@
 /** Shared setup for the recovery tests: a ring with some keys, and clients that increment counters. */
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { overlap, positionRange } from '@torc/node/store/ranges';
 import type { KeyRange } from '@torc/storage/key';
 import { tableBlocks } from '@torc/storage/sstable/table-blocks';
 import { BLOCK_DATA } from '@torc/storage/sstable/table-format';
 import { SimCompressor } from '../../src/compressor.ts';
-import { LATEST, nodesOf, Story, type StoryShape, valuesOf } from '../cluster/story.ts';
+import { LWW_DB, nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from '../cluster/test-cluster.ts';
 
 export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, n) => `key-${n}`);
 
-interface RingShape extends Partial<StoryShape> {
+interface RingShape extends Partial<TestClusterOptions> {
   readonly nodes?: number;
 }
 
 /** Starts a cluster in which every key has the value `a` on every replica. */
-export async function startRing(seed: string, { nodes = 3, ...shape }: RingShape = {}): Promise<Story> {
-  const story = await Story.start({ seed, members: nodesOf('a', nodes), copies: 3, partitionBits: 2, ...shape });
-  await writeAll(story, 'a1', 'a');
-  await story.until(() => isCaughtUp(story));
-  await story.world.pass(100);
-  return story;
+export async function startRing(seed: string, { nodes = 3, ...shape }: RingShape = {}): Promise<TestCluster> {
+  const cluster = await TestCluster.start({
+    seed,
+    members: nodesInDc('a', nodes),
+    replicaCount: 3,
+    partitionBits: 2,
+    ...shape,
+  });
+  await writeAll(cluster, 'a1', 'a');
+  await cluster.until(() => isCaughtUp(cluster));
+  await cluster.world.pass(100);
+  return cluster;
 }
 
-export async function writeAll(story: Story, at: string, value: string | undefined, keys = KEYS): Promise<void> {
+export async function writeAll(
+  cluster: TestCluster,
+  at: string,
+  value: string | undefined,
+  keys = KEYS,
+): Promise<void> {
   for (const key of keys) {
-    const answer = await story.write(at, key, value, 'strict');
+    const answer = await cluster.write(at, key, value, 'strict');
     assert.equal(answer.outcome, 'applied', `${key}: ${JSON.stringify(answer)}`);
   }
 }
 
-export async function assertRead(story: Story, at: string, value: string): Promise<void> {
-  for (const key of KEYS) assert.deepEqual(valuesOf(await story.read(at, key, 'strict')), [value], key);
+export async function assertAllKeysRead(cluster: TestCluster, at: string, value: string): Promise<void> {
+  for (const key of KEYS) assert.deepEqual(valuesOf(await cluster.read(at, key, 'strict')), [value], key);
 }
 
-export function assertHeld(story: Story, id: string, value: string): void {
-  for (const key of KEYS) if (story.replicas(key).includes(id)) assert.deepEqual(story.held(id, key), [value], key);
+export function assertStored(cluster: TestCluster, id: string, value: string): void {
+  for (const key of KEYS)
+    if (cluster.replicas(key).includes(id)) assert.deepEqual(cluster.storedValues(id, key), [value], key);
 }
 
 /** All nodes run, all partitions have leaders, and no replica is behind or shown as being rebuilt. */
-export function isCaughtUp({ world }: Story): boolean {
+export function isCaughtUp({ world }: TestCluster): boolean {
   return world.members.every(({ member }) => {
     if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
     return member.leaders.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
   });
 }
 
-export function leadsOf({ world }: Story): number[] {
+export function leaderCounts({ world }: TestCluster): number[] {
   return world.members.map(({ member }) => member?.leaders.overview.leads ?? 0);
 }
 
-export async function start(story: Story, ...ids: readonly string[]): Promise<void> {
-  await story.world.settle(Promise.all(ids.map((id) => story.sim(id).start())));
+export async function start(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+  await cluster.world.settle(Promise.all(ids.map((id) => cluster.sim(id).start())));
 }
 
-export async function restart(story: Story, id: string): Promise<void> {
-  story.sim(id).crash('process');
-  await start(story, id);
-  await story.until(() => isCaughtUp(story));
+export async function restart(cluster: TestCluster, id: string): Promise<void> {
+  cluster.sim(id).crash('process');
+  await start(cluster, id);
+  await cluster.until(() => isCaughtUp(cluster));
 }
 
-export async function replaceDisks(story: Story, ...ids: readonly string[]): Promise<void> {
-  for (const id of ids) story.sim(id).loseDisk();
-  await start(story, ...ids);
+export async function replaceDisks(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
+  for (const id of ids) cluster.sim(id).loseDisk();
+  await start(cluster, ...ids);
 }
 
 /**
@@ -71,17 +83,17 @@ export async function replaceDisks(story: Story, ...ids: readonly string[]): Pro
  * in ms.
  */
 export async function underLoad(
-  story: Story,
+  cluster: TestCluster,
   ids: readonly string[],
   during: () => Promise<void>,
   each = 4,
 ): Promise<number> {
-  const { world } = story;
+  const { world } = cluster;
   const load = { isOver: false, longestMs: 0, failed: [] as string[] };
   const count = async (id: string, key: string): Promise<void> => {
     for (let n = 1; !load.isOver; n += 1) {
       const beganMs = world.scheduler.nowMs();
-      const answer = await story.sim(id).ask({ kind: 'increment', db: LATEST, key, level: 'quorum', isPlain: false });
+      const answer = await cluster.sim(id).ask({ kind: 'increment', db: LWW_DB, key, level: 'quorum', isPlain: false });
       if (answer.values[0] !== String(n)) return void load.failed.push(`${key} ${n}: ${JSON.stringify(answer)}`);
       load.longestMs = Math.max(load.longestMs, world.scheduler.nowMs() - beganMs);
       await world.sleep(3);
@@ -97,22 +109,22 @@ export async function underLoad(
 }
 
 /** Flips a bit in every block that has keys of the range, and empties the caches. The node goes on running. */
-export async function damage(story: Story, id: string, range: KeyRange): Promise<void> {
-  const { node } = story.node(id);
-  await story.world.settle(node.flush().then(() => node.engine.compact()));
-  const { cache, memtables, records, shelf } = node.engine.parts;
-  for (const { table } of shelf.current.runs.flatMap(({ tables }) => tables)) {
+export async function corruptBlocks(cluster: TestCluster, id: string, range: KeyRange): Promise<void> {
+  const { node } = cluster.node(id);
+  await cluster.world.settle(node.flush().then(() => node.engine.compact()));
+  const { cache, memtables, records, versionSet } = node.engine.parts;
+  for (const { table } of versionSet.current.runs.flatMap(({ tables }) => tables)) {
     for (const block of tableBlocks(table, new SimCompressor())) {
       if (block.type === BLOCK_DATA && overlap(block.range, range))
-        story.sim(id).disk.flipBit(table.path, block.offset + 9, 3);
+        cluster.sim(id).disk.flipBit(table.path, block.offset + 9, 3);
     }
     cache.dropTable(table.number);
   }
-  memtables.letKeptGo();
+  memtables.releaseLastFlushed();
   records.clear();
 }
 
 export function rangeOfKey(key: string): KeyRange {
-  const position = positionOf(asciiBytes(key), 0, key.length);
-  return positionRange(LATEST, position, position);
+  const position = ringPositionOf(asciiBytes(key), 0, key.length);
+  return positionRange(LWW_DB, position, position);
 }

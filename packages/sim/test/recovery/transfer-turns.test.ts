@@ -1,32 +1,37 @@
 /** The start of a rebuild is spread over many event-loop turns. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodesOf, Story } from '../cluster/story.ts';
+import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 test('a leader spreads the start of a rebuild over many event-loop turns', async (t) => {
-  const story = await Story.start({ seed: 'transfer turns', members: nodesOf('a', 3), copies: 3, partitionBits: 6 });
-  const { random, world } = story;
-  const [leader, emptied] = [story.sim('a1'), story.sim('a3')];
+  const cluster = await TestCluster.start({
+    seed: 'transfer turns',
+    members: nodesInDc('a', 3),
+    replicaCount: 3,
+    partitionBits: 6,
+  });
+  const { random, world } = cluster;
+  const [leader, emptied] = [cluster.sim('a1'), cluster.sim('a3')];
   await world.pass(2500);
   // The node has enough data for a table transfer, but each partition has too little.
   for (let key = 0; key < 100; key += 1) {
     const value = Array.from({ length: 600 }, () => random.below(2 ** 32).toString(36)).join('');
-    await story.write('a1', `key${key}`, value, 'quorum');
+    await cluster.write('a1', `key${key}`, value, 'quorum');
   }
   const { engine } = leader.running.node;
   await world.settle(engine.flush());
   const take = engine.snapshots.take.bind(engine.snapshots);
-  const snapshots = { all: 0, inTurn: 0, mostInTurn: 0 };
+  const snapshots = { all: 0, inTurn: 0, maxInTurn: 0 };
   t.mock.method(engine.snapshots, 'take', () => {
     if (snapshots.inTurn === 0) leader.clock.onTurnEnd(() => (snapshots.inTurn = 0));
     snapshots.all += 1;
     snapshots.inTurn += 1;
-    snapshots.mostInTurn = Math.max(snapshots.mostInTurn, snapshots.inTurn);
+    snapshots.maxInTurn = Math.max(snapshots.maxInTurn, snapshots.inTurn);
     return take();
   });
   emptied.loseDisk();
   await world.settle(emptied.start());
   await world.pass(5000);
   assert.ok(snapshots.all >= 16, `only ${snapshots.all} partitions were inspected`);
-  assert.ok(snapshots.mostInTurn <= 4, `${snapshots.mostInTurn} partitions were inspected in one turn`);
+  assert.ok(snapshots.maxInTurn <= 4, `${snapshots.maxInTurn} partitions were inspected in one turn`);
 });

@@ -10,31 +10,31 @@ function placement(number: number, ...nodes: readonly number[]): Placement {
 }
 
 test('a leader that is removed from a partition loses its lease there, although it still leads others', () => {
-  const story = new Transcript();
-  const [leader, ...followers] = story.nodes;
+  const ring = new Transcript();
+  const [leader, ...followers] = ring.nodes;
   assert.ok(leader !== undefined);
-  for (const node of story.nodes) node.place(1, placement(1, 0, 1, 2), true, 0);
-  story.pass(150);
+  for (const node of ring.nodes) node.place(1, placement(1, 0, 1, 2), true, 0);
+  ring.pass(150);
   for (const { leadership } of followers) leadership.place(0, placement(2, 1, 2), undefined, 150);
-  story.pass(5);
+  ring.pass(5);
   leader.leadership.place(0, placement(2, 1, 2), undefined, 155);
   for (let count = 0; count < 30; count += 1) {
     leader.leadership.wrote(1, rangeOf(leader.store.write(1, 'a', [String(count), leader.stamp()])));
-    story.pass(10);
+    ring.pass(10);
   }
   assert.ok(followers.some(({ leadership }) => leadership.canRun(0)));
 });
 
 for (const lateMs of [5, 60, 90]) {
   test(`a leader serves again once its followers learn of the new placement, ${lateMs} ms after it`, () => {
-    const story = new Transcript();
-    const [leader, ...followers] = story.nodes;
+    const ring = new Transcript();
+    const [leader, ...followers] = ring.nodes;
     assert.ok(leader !== undefined);
-    story.pass(150);
+    ring.pass(150);
     leader.leadership.place(0, placement(2, 0, 1, 2), undefined, 150);
-    story.pass(lateMs);
+    ring.pass(lateMs);
     for (const { leadership } of followers) leadership.place(0, placement(2, 0, 1, 2), undefined, 150 + lateMs);
-    story.pass(10);
-    assert.ok(leader.leadership.canRun(0), story.lines.join('\n'));
+    ring.pass(10);
+    assert.ok(leader.leadership.canRun(0), ring.lines.join('\n'));
   });
 }

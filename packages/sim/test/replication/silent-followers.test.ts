@@ -5,25 +5,25 @@ import { rangeOf } from '@torc/cluster/replication/changes';
 import { Transcript } from './transcript.ts';
 
 test('a leader without followers steps down after a write, even if no client waits for that write', () => {
-  const story = new Transcript();
-  story.pass(130);
-  story.run(0, 'a', { kind: 'write', value: '1' });
-  story.pass(20);
-  const [leader] = story.nodes;
+  const ring = new Transcript();
+  ring.pass(130);
+  ring.run(0, 'a', { kind: 'write', value: '1' });
+  ring.pass(20);
+  const [leader] = ring.nodes;
   assert.ok(leader !== undefined && leader.leadership.canRun(0));
   assert.equal(leader.leadership.takeAbandoned(), false);
-  story.kill(1);
-  story.kill(2);
+  ring.kill(1);
+  ring.kill(2);
   leader.leadership.wrote(0, rangeOf(leader.store.write(0, 'a', ['2', leader.stamp()])));
-  story.pass(2000);
+  ring.pass(2000);
   assert.equal(leader.leadership.canRun(0), false);
   assert.equal(leader.leadership.takeAbandoned(), true);
 });
 
 test('a timer tick does not commit an unsent append to which a write is added later', () => {
-  const story = new Transcript();
-  story.pass(150);
-  const leader = story.nodes[0] ?? assert.fail();
+  const ring = new Transcript();
+  ring.pass(150);
+  const leader = ring.nodes[0] ?? assert.fail();
   const { leadership, store } = leader;
   // A strict read starts a new append message, and a later write is added to the same message.
   leadership.whenRead(0, 0, 1, true, 150);
@@ -34,9 +34,9 @@ test('a timer tick does not commit an unsent append to which a write is added la
 });
 
 test('after a stall, a leader gives its followers the full timeout to acknowledge a pending write', () => {
-  const story = new Transcript();
-  story.pass(150);
-  const { leadership, store } = story.nodes[0] ?? assert.fail();
+  const ring = new Transcript();
+  ring.pass(150);
+  const { leadership, store } = ring.nodes[0] ?? assert.fail();
   leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', 1000])));
   const tickFrom = (fromMs: number, untilMs: number): void => {
     for (let nowMs = fromMs; nowMs < untilMs; nowMs += 10) leadership.tick(nowMs);
@@ -48,13 +48,13 @@ test('after a stall, a leader gives its followers the full timeout to acknowledg
 });
 
 test('a write is not attributed to an unresponsive follower when the follower that has it disconnects', () => {
-  const story = new Transcript();
-  story.pass(150);
-  const { leadership, store } = story.nodes[0] ?? assert.fail();
-  (story.nodes[2] ?? assert.fail()).receive = (): void => {};
+  const ring = new Transcript();
+  ring.pass(150);
+  const { leadership, store } = ring.nodes[0] ?? assert.fail();
+  (ring.nodes[2] ?? assert.fail()).receive = (): void => {};
   const number = leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', 1000])));
-  story.pass(20);
+  ring.pass(20);
   assert.deepEqual(leadership.replicasWith(0, number), [0, 1]);
-  story.kill(1);
+  ring.kill(1);
   assert.deepEqual(leadership.replicasWith(0, number), [0]);
 });

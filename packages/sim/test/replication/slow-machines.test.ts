@@ -2,20 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AdaptiveTimeout } from '@torc/cluster/replication/adaptive-timeout';
-import { nodesOf, Story } from '../cluster/story.ts';
+import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 for (const syncMs of [100, 300]) {
   test(`the surviving nodes elect a stable leader when each disk operation takes ${syncMs} ms`, async () => {
-    const story = await Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3, partitionBits: 3 });
-    await story.write('a1', 'k', 'before', 'all');
-    const leader = story.leader('k') as string;
-    const others = story.replicas('k').filter((id) => id !== leader);
-    for (const id of others) story.sim(id).disk.faults.set({ nowMs: syncMs / 2, laterMs: [syncMs, syncMs] });
-    story.sim(leader).crash('process');
-    await story.world.pass(10_000);
-    const terms = (): number[] => others.map((id) => story.node(id).leaders.counts.terms);
+    const ring = await TestCluster.start({ seed: 1, members: nodesInDc('a', 3), replicaCount: 3, partitionBits: 3 });
+    await ring.write('a1', 'k', 'before', 'all');
+    const leader = ring.leader('k') as string;
+    const others = ring.replicas('k').filter((id) => id !== leader);
+    for (const id of others) ring.sim(id).disk.faults.set({ nowMs: syncMs / 2, laterMs: [syncMs, syncMs] });
+    ring.sim(leader).crash('process');
+    await ring.world.pass(10_000);
+    const terms = (): number[] => others.map((id) => ring.node(id).leaders.counts.terms);
     const before = terms();
-    for (const id of others) assert.equal((await story.write(id, 'k', id, 'strict')).outcome, 'applied');
+    for (const id of others) assert.equal((await ring.write(id, 'k', id, 'strict')).outcome, 'applied');
     assert.deepEqual(terms(), before);
   });
 }

@@ -1,12 +1,12 @@
 /** A few nodes whose messages each take one millisecond, and a readable transcript of those messages. */
-import { unpack } from '@torc/cluster/replication/codec/entries';
-import type { Inventory, Message } from '@torc/cluster/replication/messages';
-import type { Position } from '@torc/cluster/replication/position';
+import { unpackEntries } from '@torc/cluster/replication/codec/entries';
+import type { ReplicaInventory, Message } from '@torc/cluster/replication/messages';
+import type { LogPosition } from '@torc/cluster/replication/position';
 import type { Placement } from '@torc/cluster/replication/replica';
 import type { Term } from '@torc/cluster/replication/term';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { Request } from '../../src/checkers/history.ts';
-import { LeaderNode } from '../../src/replication/leader-node.ts';
+import { ReplicationNode } from '../../src/replication/replication-node.ts';
 
 interface Travelling {
   readonly from: number;
@@ -18,15 +18,15 @@ const PLACEMENT: Placement = { number: 1, replicas: [0, 1, 2].map((node) => ({ n
 
 export class Transcript {
   readonly lines: string[] = [];
-  readonly nodes: readonly LeaderNode[];
+  readonly nodes: readonly ReplicationNode[];
   readonly #dead = new Set<number>();
   #travelling: Travelling[] = [];
   #operations = 0;
   #nowMs = 0;
 
   constructor() {
-    const parts = { probe: SILENT_PROBE, rate: 1, offsetMs: 0 };
-    this.nodes = [0, 1, 2].map((node) => new LeaderNode({ node, ...parts }, 0));
+    const parts = { probe: NO_OP_PROBE, rate: 1, offsetMs: 0 };
+    this.nodes = [0, 1, 2].map((node) => new ReplicationNode({ node, ...parts }, 0));
     for (const node of this.nodes) {
       node.place(0, PLACEMENT, true, 0);
       for (const other of this.nodes) if (other !== node) node.leadership.connected(other.node);
@@ -74,8 +74,8 @@ export class Transcript {
     }
   }
 
-  #turn(node: number, act: (node: LeaderNode) => void): void {
-    const actor = this.nodes[node] as LeaderNode;
+  #turn(node: number, act: (node: ReplicationNode) => void): void {
+    const actor = this.nodes[node] as ReplicationNode;
     act(actor);
     const { sent, notices } = actor.flush(this.#nowMs);
     for (const notice of notices) {
@@ -116,7 +116,7 @@ function describe(message: Message): string[] {
     ];
   }
   const parts = [
-    ...unpack(message.entries).map(({ changes }) => text(changes)),
+    ...unpackEntries(message.entries).map(({ changes }) => text(changes)),
     ...message.probes.map(() => 'probe'),
     ...message.catchUps.map(({ changes, since }) => `catch-up, since ${position(since)}: ${text(changes)}`),
     ...message.left.map(() => 'left'),
@@ -125,11 +125,11 @@ function describe(message: Message): string[] {
   return [`append #${message.number}, committed to #${message.committed}${parts.map((part) => `; ${part}`).join('')}`];
 }
 
-function inventory({ commit, tail }: Inventory): string {
+function inventory({ commit, tail }: ReplicaInventory): string {
   return `${position(commit)} committed, tail ${text(tail)}`;
 }
 
-function position({ term: of, number }: Position): string {
+function position({ term: of, number }: LogPosition): string {
   return of.count === 0 ? 'nothing' : `${term(of)} #${number}`;
 }
 

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { Session } from 'node:inspector/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
-import type { Sent } from '@torc/cluster/replication/outbox';
-import type { LeaderNode } from '../../src/replication/leader-node.ts';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
+import type { OutgoingMessage } from '@torc/cluster/replication/outbox';
+import type { ReplicationNode } from '../../src/replication/replication-node.ts';
 
 export interface TurnCost {
   readonly writes: number;
@@ -23,20 +23,20 @@ const session = new Session();
 session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
-const { decodeLeader, encodeLeader } = await import('@torc/cluster/replication/codec/codec');
-const simulated = await import('../../src/replication/leader-node.ts');
+const { decodeReplicationMessage, encodeReplicationMessage } = await import('@torc/cluster/replication/codec/codec');
+const simulated = await import('../../src/replication/replication-node.ts');
 
 /** Nodes 0 and 1 lead half of the partitions each, and every node follows one of them. */
 class Ring {
-  readonly #nodes: LeaderNode[];
-  readonly #inFlight: (Sent & { readonly from: number })[] = [];
+  readonly #nodes: ReplicationNode[];
+  readonly #inFlight: (OutgoingMessage & { readonly from: number })[] = [];
   #nowMs = 0;
   #operations = 0;
   answered = 0;
 
   constructor({ nodes, partitions }: RingSize) {
-    const parts = { options: {}, probe: SILENT_PROBE, rate: 1, offsetMs: 0 };
-    this.#nodes = Array.from({ length: nodes }, (_, node) => new simulated.LeaderNode({ ...parts, node }, 0));
+    const parts = { options: {}, probe: NO_OP_PROBE, rate: 1, offsetMs: 0 };
+    this.#nodes = Array.from({ length: nodes }, (_, node) => new simulated.ReplicationNode({ ...parts, node }, 0));
     for (const one of this.#nodes) {
       for (let partition = 0; partition < partitions; partition += 1) {
         const followers = [0, 1].map((step) => 2 + (((partition >> 1) + step) % (nodes - 2)));
@@ -79,14 +79,14 @@ class Ring {
     }
   }
 
-  #turn(from: number, act: (node: LeaderNode) => void): void {
-    const node = this.#nodes[from] as LeaderNode;
+  #turn(from: number, act: (node: ReplicationNode) => void): void {
+    const node = this.#nodes[from] as ReplicationNode;
     for (const step of [() => act(node), () => node.sync(this.#nowMs)]) {
       step();
       const { sent, ended } = node.flush(this.#nowMs);
       this.answered += ended.length;
       for (const { to, message } of sent)
-        this.#inFlight.push({ from, to, message: decodeLeader(encodeLeader(message)) });
+        this.#inFlight.push({ from, to, message: decodeReplicationMessage(encodeReplicationMessage(message)) });
     }
   }
 }

@@ -7,10 +7,15 @@ import { LOSS_MODES } from '../../src/disk/loss.ts';
 import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
 import { SimRandom } from '../../src/random.ts';
 import { enumerateCrashes } from '../../src/runs/crash-enumeration.ts';
-import { CutRun } from '../../src/runs/cut-run.ts';
-import { FlipRun } from '../../src/runs/flip-run.ts';
+import { TruncationRun } from '../../src/runs/truncation-run.ts';
+import { BitFlipRun } from '../../src/runs/bit-flip-run.ts';
 import { NodeRun, type NodeRunResult } from '../../src/runs/node-run.ts';
-import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../../src/runs/script.ts';
+import {
+  FLUSH_STEP_WEIGHTS,
+  COMPACTION_FAULT_STEP_WEIGHTS,
+  DISK_FAULT_STEP_WEIGHTS,
+  type StepWeights,
+} from '../../src/runs/script.ts';
 
 const SCRIPTS = [11, 12];
 const STEPS = 18;
@@ -39,12 +44,12 @@ const RARE_BRANCHES = [
   'stopped-by-failed-sync',
 ];
 
-const SHAPES: readonly Weights[] = [HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, FLUSHING_WEIGHTS];
+const SHAPES: readonly StepWeights[] = [COMPACTION_FAULT_STEP_WEIGHTS, DISK_FAULT_STEP_WEIGHTS, FLUSH_STEP_WEIGHTS];
 
 function harshRun(seed: number): Promise<NodeRunResult> {
   const random = new SimRandom(seed).fork('harsh run');
   const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
-  return new NodeRun({ seed, steps: 80, weights: SHAPES[seed % SHAPES.length] as Weights, crash }).run();
+  return new NodeRun({ seed, steps: 80, weights: SHAPES[seed % SHAPES.length] as StepWeights, crash }).run();
 }
 
 test('a crash at any disk operation, in any loss mode, violates neither durability nor causality', async () => {
@@ -98,7 +103,7 @@ test('node runs with different seeds have different results', async () => {
 
 for (const clean of [true, false]) {
   test(`a bit flip in any byte of a data directory is detected after a ${clean ? 'clean stop' : 'kill'}`, async () => {
-    const { flips, errors, damagedReads, scrubbed, bytes, violations } = await new FlipRun(7, clean).run();
+    const { flips, errors, damagedReads, scrubbed, bytes, violations } = await new BitFlipRun(7, clean).run();
     assert.deepEqual(violations, []);
     assert.ok(flips > 2000, `${flips} bytes`);
     for (const kind of ['table', 'log']) assert.ok((bytes.get(kind) ?? 0) > 500, kind);
@@ -114,7 +119,7 @@ for (const clean of [true, false]) {
 
 test('truncating or removing a file of a cleanly closed data directory never loses data silently', async () => {
   for (const seed of [1, 2, 3]) {
-    const { cuts, refused, violations } = await new CutRun(seed).run();
+    const { cuts, refused, violations } = await new TruncationRun(seed).run();
     assert.deepEqual(violations, []);
     assert.ok(cuts > 300 && refused > 300, `${refused} of ${cuts} refused`);
   }

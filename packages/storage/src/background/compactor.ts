@@ -7,23 +7,23 @@
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import type { DroppedCount } from '../compaction/count-dropped.ts';
-import { LeanTables } from '../compaction/covered.ts';
-import type { ForgetRule } from '../compaction/forget-rule.ts';
-import { ReplacedBytes } from '../compaction/replaced.ts';
-import { bytesOutsideHoles } from '../compaction/spread.ts';
+import type { PendingCountChange } from '../compaction/key-count-changes.ts';
+import { LowGarbageTables } from '../compaction/table-shrink.ts';
+import type { PurgeRule } from '../compaction/purge-rule.ts';
+import { OverwrittenBytes } from '../compaction/overwritten-bytes.ts';
+import { estimateLiveBytes } from '../compaction/range-size.ts';
 import { planCompaction, type CompactionPlan } from '../compaction/planner.ts';
-import { inputOf, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
+import { toInputTable, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
-import type { PlacedTable, VersionEdit } from '../manifest/edit.ts';
+import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { isKnownDamage, withRange, coversAll } from '../version/key-ranges.ts';
+import { isKnownDamage, withRange, coversKeys } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
-import type { LiveTable, Run } from '../version/version.ts';
-import { compactionRate } from './job-rates.ts';
-import { PendingSweep, type SweepOutcome } from './pending-sweep.ts';
-import { freeBytes, minReclaimBytes, StepRoom, tableBytesFor } from './room.ts';
-import { settingsOf, type TablesContext } from './tables-context.ts';
+import type { LiveTable, SortedRun } from '../version/version.ts';
+import { compactionRate } from './job-rate-limits.ts';
+import { PendingFullCompaction, type FullCompactionOutcome } from './pending-full-compaction.ts';
+import { freeDiskBytes, minReclaimBytes, StepSpaceBudget, targetTableBytes } from './space-budget.ts';
+import { tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
 const RETRY_MS = 1000;
 
@@ -51,9 +51,9 @@ const BRANCHES = {
 } as const;
 
 export class Compactor {
-  readonly #context: TablesContext;
+  readonly #context: BackgroundContext;
   #running: Promise<void> | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #exclusiveQueue: Promise<unknown> = Promise.resolve();
   /** Number of `exclusively` calls whose work has not started. */
   #waiting = 0;
   #retry: Timer | undefined;
@@ -61,26 +61,26 @@ export class Compactor {
    * While this timer is pending, the compaction that cleans up after dropped key ranges is postponed, because more
    * ranges are expected to be dropped soon.
    */
-  #drops: Timer | undefined;
-  #wantsRoom = false;
-  readonly #room = new StepRoom();
+  #dropTimer: Timer | undefined;
+  #isDiskFull = false;
+  readonly #spaceBudget = new StepSpaceBudget();
   /**
    * Numbers of the tables that were written by a compaction to remove expired entries. They are not compacted for that
    * reason again until the next restart.
    */
-  readonly #tried = new Set<number>();
-  readonly #lean = new LeanTables();
-  readonly #requested = new PendingSweep();
+  readonly #rewrittenForExpiry = new Set<number>();
+  readonly #lowGarbage = new LowGarbageTables();
+  readonly #requested = new PendingFullCompaction();
   /** The kind of the last planned step, or undefined if there was nothing to do. */
-  #planned: CompactionPlan['why'] | undefined;
-  readonly replaced: ReplacedBytes = new ReplacedBytes();
+  #lastPlanKind: CompactionPlan['why'] | undefined;
+  readonly replaced: OverwrittenBytes = new OverwrittenBytes();
   bytesIn = 0;
   bytesOut = 0;
   steps = 0;
 
-  constructor(context: TablesContext) {
+  constructor(context: BackgroundContext) {
     this.#context = context;
-    this.replaced.begin(context.shelf.current.runs, this.#liveValues());
+    this.replaced.begin(context.versionSet.current.runs, this.#liveValues());
   }
 
   /** Compacts until no more steps are needed or possible. */
@@ -98,15 +98,18 @@ export class Compactor {
    * measured fraction of their bytes that is live, used to decide whether a step fits on the disk. With
    * `rewritesBottom`, bottom tables that no other run overlaps are also rewritten.
    */
-  sweep(options: { readonly liveShare?: number; readonly rewritesBottom?: boolean }): Promise<SweepOutcome> {
+  compactFully(options: {
+    readonly liveShare?: number;
+    readonly rewritesBottom?: boolean;
+  }): Promise<FullCompactionOutcome> {
     const { liveShare = 1, rewritesBottom = false } = options;
-    const { shelf, control, isClosed, aside } = this.#context;
+    const { versionSet, control, isClosed, inBackground } = this.#context;
     if (isClosed()) return Promise.resolve('failed');
-    const maxRank = shelf.current.runs[0]?.rank ?? 0;
+    const maxRank = versionSet.current.runs[0]?.rank ?? 0;
     const outcome = this.#requested.add({ maxRank, rewritesBelow: rewritesBottom ? control.nextTable : 0 }, liveShare);
     // A compaction loop that is just about to exit does not see this request. So when the loop ends, start it again if
     // the request is still pending.
-    aside(this.wake().then(() => (this.#requested.isOpen ? this.wake() : undefined)));
+    inBackground(this.wake().then(() => (this.#requested.isPending ? this.wake() : undefined)));
     return outcome;
   }
 
@@ -115,14 +118,14 @@ export class Compactor {
     return this.#requested.remainingBytes;
   }
 
-  get isSweeping(): boolean {
-    return this.#running !== undefined && (this.#planned === 'bottom' || this.#planned === 'covered');
+  get isCompactingFully(): boolean {
+    return this.#running !== undefined && (this.#lastPlanKind === 'bottom' || this.#lastPlanKind === 'covered');
   }
 
   /** Sets whether the disk is full. While it is, only compactions that free space run. The others resume afterwards. */
-  wantRoom(wanted: boolean): void {
-    this.#wantsRoom = wanted;
-    if (!wanted) this.#context.aside(this.wake());
+  setDiskFull(wanted: boolean): void {
+    this.#isDiskFull = wanted;
+    if (!wanted) this.#context.inBackground(this.wake());
   }
 
   /**
@@ -131,22 +134,22 @@ export class Compactor {
    */
   expectDrops(): void {
     const { clock, isClosed } = this.#context;
-    this.#drops?.cancel();
+    this.#dropTimer?.cancel();
     if (isClosed()) return;
-    this.#drops = clock.setTimer(DROPS.withinMs, () => {
-      this.#drops = undefined;
-      this.#context.aside(this.wake());
+    this.#dropTimer = clock.setTimer(DROPS.withinMs, () => {
+      this.#dropTimer = undefined;
+      this.#context.inBackground(this.wake());
     });
   }
 
   /** Runs `work` with no compaction step or other exclusive work in progress. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     this.#waiting += 1;
-    const done = this.#turn.then(() => {
+    const done = this.#exclusiveQueue.then(() => {
       this.#waiting -= 1;
       return work();
     });
-    this.#turn = Promise.allSettled([done]);
+    this.#exclusiveQueue = Promise.allSettled([done]);
     return done;
   }
 
@@ -168,7 +171,7 @@ export class Compactor {
         // Retry the failed compaction step later. If it ran out of space, the retry will be smaller. Do not put the
         // engine into its disk-full state, because smaller client writes may still fit.
         this.#retry?.cancel();
-        this.#retry = clock.setTimer(RETRY_MS, () => this.#context.aside(this.wake()));
+        this.#retry = clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
         return;
       }
     }
@@ -177,51 +180,51 @@ export class Compactor {
   /** Cancels the timers and fails any pending request for a full compaction. */
   stop(): void {
     this.#retry?.cancel();
-    this.#drops?.cancel();
+    this.#dropTimer?.cancel();
     this.#requested.end('failed');
   }
 
   /** Resolves when the running compaction, and any work queued with `exclusively`, has finished. */
   async settle(): Promise<void> {
     await this.#running;
-    await this.#turn;
+    await this.#exclusiveQueue;
   }
 
   async #step(): Promise<boolean> {
-    const { shelf, options, isClosed } = this.#context;
+    const { versionSet, options, isClosed } = this.#context;
     if (isClosed()) return false;
-    const rule = await this.#context.forgetRule();
+    const rule = await this.#context.purgeRule();
     if (isClosed()) return false;
-    const version = shelf.current;
-    const free = freeBytes(this.#context.disk);
-    const tableBytes = tableBytesFor(free, shelf.liveBytes, options.tableBytes);
+    const version = versionSet.current;
+    const free = freeDiskBytes(this.#context.disk);
+    const tableBytes = targetTableBytes(free, versionSet.liveBytes, options.tableBytes);
     const liveShare = this.#liveShare(version.runs);
     const plan = planCompaction(version.runs, {
       ...options,
       stepBytes: STEP_TABLES * tableBytes,
-      wantsRoom: this.#wantsRoom,
-      expectsDrops: this.#drops !== undefined && !this.#wantsRoom && free > DROPS.freeShare * shelf.liveBytes,
-      roomBytes: this.#room.of(free, this.#keptBytes()),
+      isDiskFull: this.#isDiskFull,
+      expectsDrops: this.#dropTimer !== undefined && !this.#isDiskFull && free > DROPS.freeShare * versionSet.liveBytes,
+      roomBytes: this.#spaceBudget.availableBytes(free, this.#keepFreeBytes()),
       replacedBytes: this.replaced.bytes,
       liveShare,
       ...rule,
-      tried: this.#tried,
+      tried: this.#rewrittenForExpiry,
       requested: this.#requested.request,
       minReclaimBytes: minReclaimBytes(options),
       // `lean` lists the tables that have too little garbage to be worth rewriting. The garbage threshold is lower when
       // the disk is full. It is also lower if the previous step rewrote a table to free space (plan kind `covered`), so
       // that other tables with as much garbage get rewritten too.
-      lean: this.#lean.at(liveShare, this.#wantsRoom || this.#planned === 'covered', version.runs),
+      lean: this.#lowGarbage.at(liveShare, this.#isDiskFull || this.#lastPlanKind === 'covered', version.runs),
     });
-    this.#planned = plan?.why;
-    this.#requested.planned(plan, version.runs, rule);
+    this.#lastPlanKind = plan?.why;
+    this.#requested.onPlanned(plan, version.runs, rule);
     if (plan === undefined) return false;
     version.pin();
     try {
       await this.#run(plan, rule, tableBytes);
-      this.#room.sufficed();
+      this.#spaceBudget.onSuccess();
     } catch (error) {
-      if (error instanceof DiskError && error.code === 'full') this.#room.ranOut(plan.bytes, free);
+      if (error instanceof DiskError && error.code === 'full') this.#spaceBudget.onOutOfSpace(plan.bytes, free);
       throw error;
     } finally {
       version.unpin();
@@ -230,13 +233,13 @@ export class Compactor {
   }
 
   /** Returns the disk space that a compaction step must leave free for flushes and the commit log. */
-  #keptBytes(): number {
+  #keepFreeBytes(): number {
     const { memtables, options } = this.#context;
-    return memtables.usedBytes + (this.#wantsRoom ? 2 * options.aheadBytes : options.segmentBytes);
+    return memtables.usedBytes + (this.#isDiskFull ? 2 * options.aheadBytes : options.segmentBytes);
   }
 
   /** Estimates the fraction of the values in tables that no newer table deletes or replaces. */
-  #liveShare(runs: readonly Run[]): number {
+  #liveShare(runs: readonly SortedRun[]): number {
     // The estimate is the number of live keys at the last flush, divided by the number of values stored in tables. The
     // current number of live keys would be too low. It reflects deletes that are still in a memtable, and compaction
     // cannot free space for those yet.
@@ -248,23 +251,23 @@ export class Compactor {
     return [...this.#context.manifest.contents.counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  async #run(plan: CompactionPlan, rule: ForgetRule, tableBytes: number): Promise<void> {
-    const { control, manifest, shelf, probe } = this.#context;
+  async #run(plan: CompactionPlan, rule: PurgeRule, tableBytes: number): Promise<void> {
+    const { control, manifest, versionSet, probe } = this.#context;
     const dropEarly = probe.planted('table-removed-before-the-manifest');
     if (dropEarly) this.#removeInputs(plan);
-    const known = shelf.forNextTable();
+    const keyFilter = versionSet.filterForNextTable();
     // `keyFilter` is a Bloom filter of keys that many tables share, and a job normally adds the keys that it writes. If
     // all input tables already use this filter, it contains every key that the compaction will write. The job is then
     // not given the filter.
-    const hasAll = plan.inputs.every(({ tables }) => tables.every(({ table }) => table.known === known));
-    const shared = hasAll ? [] : [known.buffer];
+    const hasAll = plan.inputs.every(({ tables }) => tables.every(({ table }) => table.keyFilter === keyFilter));
+    const shared = hasAll ? [] : [keyFilter.buffer];
     const result = await control.rates.pace(
       'compaction',
       (share) => this.#setRate(share),
       () => control.run<CompactResult>('compact', this.#jobOf(plan, rule, tableBytes), shared),
     );
-    for (const { number } of result.metas) shelf.prepare(number, known);
-    let dropped: DroppedCount | undefined;
+    for (const { number } of result.metas) versionSet.prepare(number, keyFilter);
+    let dropped: PendingCountChange | undefined;
     let isDurable = false;
     try {
       await manifest.append(() => {
@@ -272,13 +275,13 @@ export class Compactor {
         // inside this callback, which runs just as the manifest edit is written. Flushes also record the counts in the
         // manifest, and only the flushes that follow this edit may include the subtraction.
         dropped = this.#context.dropped(result.droppedValues, plan);
-        const edit = editOf(plan, result.metas, manifest.contents.tables);
+        const edit = manifestEditOf(plan, result.metas, manifest.contents.tables);
         return { ...edit, countChanges: dropped.changes, nextTable: control.nextTable };
       });
-      shelf.install(manifest.contents.tables.values());
+      versionSet.install(manifest.contents.tables.values());
       isDurable = true;
     } catch (error) {
-      shelf.discard(result.metas, error);
+      versionSet.discard(result.metas, error);
       throw error;
     } finally {
       // Writes are blocked for the keys whose expired values this compaction dropped. Unblock them now, unless the
@@ -287,38 +290,38 @@ export class Compactor {
       if (isDurable || !manifest.isStopped) dropped?.end(isDurable);
       else dropped?.fail();
     }
-    if (plan.why === 'expired') for (const { number } of result.metas) this.#tried.add(number);
-    if (plan.why === 'covered' || plan.atBottom) for (const { number } of result.metas) this.#lean.wrote(number);
+    if (plan.why === 'expired') for (const { number } of result.metas) this.#rewrittenForExpiry.add(number);
+    if (plan.why === 'covered' || plan.atBottom) for (const { number } of result.metas) this.#lowGarbage.wrote(number);
     this.steps += 1;
     this.bytesIn += result.bytesIn;
     const outBytes = result.metas.reduce((sum, { fileBytes }) => sum + fileBytes, 0);
     this.bytesOut += outBytes;
-    this.replaced.merged(plan.inputs, plan.bytes, outBytes, shelf.current.runs);
+    this.replaced.merged(plan.inputs, plan.bytes, outBytes, versionSet.current.runs);
     probe.reached(BRANCHES[plan.why]);
     this.#context.changed();
   }
 
   #setRate(share: number): void {
-    const { control, options, shelf } = this.#context;
-    const need = { runs: shelf.current.runs.length, wantsRoom: this.#wantsRoom, isAwaited: this.#waiting > 0 };
+    const { control, options, versionSet } = this.#context;
+    const need = { runs: versionSet.current.runs.length, isDiskFull: this.#isDiskFull, isAwaited: this.#waiting > 0 };
     control.setRate('compaction', compactionRate(options.compactionBytesPerSecond, share, need));
   }
 
-  #jobOf(plan: CompactionPlan, rule: ForgetRule, tableBytes: number): CompactJob {
+  #jobOf(plan: CompactionPlan, rule: PurgeRule, tableBytes: number): CompactJob {
     const { control, probe } = this.#context;
     const atBottom = plan.atBottom || probe.planted('tombstone-dropped-above-older');
     const { horizon, wallMs } = atBottom ? rule : { horizon: 0, wallMs: 0 };
     return {
-      runs: plan.inputs.map(({ tables }) => ({ tables: tables.map(inputOf) })),
-      newer: (plan.newer ?? []).map(({ tables }) => ({ tables: tables.filter(isSound).map(inputOf) })),
+      runs: plan.inputs.map(({ tables }) => ({ tables: tables.map(toInputTable) })),
+      newer: (plan.newer ?? []).map(({ tables }) => ({ tables: tables.filter(isUndamaged).map(toInputTable) })),
       range: plan.range,
       atBottom,
       horizon,
       wallMs,
-      outputs: control.outputs(mostOutputs(plan, tableBytes)),
+      outputs: control.allocateOutputs(maxOutputs(plan, tableBytes)),
       targetBytes: tableBytes,
-      keepFreeBytes: this.#keptBytes(),
-      settings: settingsOf(this.#context, plan.atBottom),
+      keepFreeBytes: this.#keepFreeBytes(),
+      settings: tableSettingsOf(this.#context, plan.atBottom),
     };
   }
 
@@ -345,13 +348,13 @@ export class Compactor {
   }
 
   async markDamaged(number: number, range: KeyRange): Promise<boolean> {
-    const { manifest, shelf, probe } = this.#context;
+    const { manifest, versionSet, probe } = this.#context;
     const placed = manifest.contents.tables.get(number);
     if (placed === undefined) return false;
     if (isKnownDamage(placed, range)) return false;
-    const marked: PlacedTable = { ...placed, damaged: withRange(placed.damaged, range) };
+    const marked: ManifestTable = { ...placed, damaged: withRange(placed.damaged, range) };
     await manifest.append({ put: [marked] });
-    shelf.install(manifest.contents.tables.values());
+    versionSet.install(manifest.contents.tables.values());
     probe.reached('damage-marked');
     return true;
   }
@@ -363,11 +366,11 @@ export class Compactor {
  */
 function valuesIn(live: LiveTable): number {
   const { meta, holes } = live.placed;
-  const share = holes.length === 0 ? 1 : bytesOutsideHoles(live) / meta.fileBytes;
+  const share = holes.length === 0 ? 1 : estimateLiveBytes(live) / meta.fileBytes;
   return (meta.entries - meta.tombstones) * share;
 }
 
-function isSound({ placed }: LiveTable): boolean {
+function isUndamaged({ placed }: LiveTable): boolean {
   return placed.damaged.length === 0;
 }
 
@@ -375,7 +378,7 @@ function isSound({ placed }: LiveTable): boolean {
  * Returns an upper bound on the number of tables that a compaction writes. It follows from two facts: the output is
  * never larger than the uncompressed input, and every output table but the last holds at least `tableBytes`.
  */
-function mostOutputs({ inputs }: CompactionPlan, tableBytes: number): number {
+function maxOutputs({ inputs }: CompactionPlan, tableBytes: number): number {
   let bytes = 0;
   for (const { tables } of inputs) {
     for (const {
@@ -391,19 +394,19 @@ function mostOutputs({ inputs }: CompactionPlan, tableBytes: number): number {
  * all its remaining keys were compacted. Otherwise it stays, and the compacted key range is added to its `holes`, the
  * ranges that reads of the table ignore.
  */
-export function editOf(
+export function manifestEditOf(
   plan: CompactionPlan,
   outputs: readonly TableMeta[],
-  current: ReadonlyMap<number, PlacedTable>,
+  current: ReadonlyMap<number, ManifestTable>,
 ): Required<Pick<VersionEdit, 'put' | 'removed'>> {
-  const put: PlacedTable[] = outputs.map((meta) => ({ rank: plan.outputRank, meta, holes: [], damaged: [] }));
+  const put: ManifestTable[] = outputs.map((meta) => ({ rank: plan.outputRank, meta, holes: [], damaged: [] }));
   const removed: number[] = [];
   for (const { tables } of plan.inputs) {
     for (const { placed } of tables) {
       const now = current.get(placed.meta.number) ?? placed;
       const holes = isAll(plan.range) ? undefined : withRange(now.holes, plan.range);
       const { firstKey, lastKey, number } = now.meta;
-      if (holes === undefined || coversAll(holes, firstKey, lastKey)) removed.push(number);
+      if (holes === undefined || coversKeys(holes, firstKey, lastKey)) removed.push(number);
       else put.push({ ...now, holes });
     }
   }

@@ -5,13 +5,13 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { withKeptLog } from '../care/kept-log.ts';
-import type { KnownKeys } from '../filter/known-keys.ts';
+import { withRetainedSegment } from '../maintenance/log-retention.ts';
+import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { FlushJob, FlushResult } from '../jobs/job-codec.ts';
-import type { PlacedTable } from '../manifest/edit.ts';
-import type { FrozenAt, HeldMemtable } from '../memtable/memtable-set.ts';
-import { freeBytes, tableBytesFor } from './room.ts';
-import { isStorageFailure, settingsOf, type TablesContext } from './tables-context.ts';
+import type { ManifestTable } from '../manifest/edit.ts';
+import type { StateAtFreeze, RefCountedMemtable } from '../memtable/memtable-set.ts';
+import { freeDiskBytes, targetTableBytes } from './space-budget.ts';
+import { isStorageFailure, tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
 const RETRY_MS = 1000;
 
@@ -22,7 +22,7 @@ const FIRST_BYTES_PER_SECOND = 32 * 1024 * 1024;
 const MEASURED_SHARE = 1 / 8;
 
 export class Flusher {
-  readonly #context: TablesContext;
+  readonly #context: BackgroundContext;
   #running: Promise<void> | undefined;
   #retry: Timer | undefined;
   #bytesPerSecond = FIRST_BYTES_PER_SECOND;
@@ -30,7 +30,7 @@ export class Flusher {
   #nextRank: number;
 
   /** `nextRank` is the lowest unused rank. Ranks number the sorted runs by age, and a higher rank is newer. */
-  constructor(context: TablesContext, nextRank: number) {
+  constructor(context: BackgroundContext, nextRank: number) {
     this.#context = context;
     this.#nextRank = nextRank;
   }
@@ -62,7 +62,7 @@ export class Flusher {
     for (let held = memtables.frozen.at(-1); held !== undefined && !isClosed(); held = memtables.frozen.at(-1)) {
       // A memtable can be flushed only when its log segments are durable, which happens when the log switches to a new
       // segment. If that switch is still pending, stop here. The switch wakes the flusher again.
-      if ((held.frozenAt as FrozenAt).logFloor > this.#context.logSegment()) return;
+      if ((held.frozenAt as StateAtFreeze).logFloor > this.#context.logSegment()) return;
       try {
         await this.#flush(held);
       } catch (error) {
@@ -74,7 +74,7 @@ export class Flusher {
         probe.reached('flush-failed');
         if (error instanceof DiskError && error.code === 'full') this.#context.full();
         this.#retry?.cancel();
-        this.#retry = this.#context.clock.setTimer(RETRY_MS, () => this.#context.aside(this.wake()));
+        this.#retry = this.#context.clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
         return;
       }
     }
@@ -99,19 +99,19 @@ export class Flusher {
     await this.#running;
   }
 
-  async #flush(held: HeldMemtable): Promise<void> {
-    const { clock, control, manifest, memtables, shelf, probe } = this.#context;
-    const at = held.frozenAt as FrozenAt;
+  async #flush(held: RefCountedMemtable): Promise<void> {
+    const { clock, control, manifest, memtables, versionSet, probe } = this.#context;
+    const at = held.frozenAt as StateAtFreeze;
     const beganMs = clock.monotonicMs();
     if (probe.planted('memtable-dropped-before-its-table')) {
       memtables.flushed(held, this.#nextRank);
-      memtables.letKeptGo();
+      memtables.releaseLastFlushed();
     }
-    const known = shelf.forNextTable();
-    const { metas } = await this.#write(held, known);
+    const keyFilter = versionSet.filterForNextTable();
+    const { metas } = await this.#write(held, keyFilter);
     const writeMs = clock.monotonicMs() - beganMs;
     await this.#archiveLog(at.logFloor);
-    const put: PlacedTable[] = metas.map((meta) => ({ rank: this.#nextRank, meta, holes: [], damaged: [] }));
+    const put: ManifestTable[] = metas.map((meta) => ({ rank: this.#nextRank, meta, holes: [], damaged: [] }));
     if (metas.length > 0) {
       this.#nextRank += 1;
       this.#observe(held.memtable.usedBytes, writeMs);
@@ -120,24 +120,24 @@ export class Flusher {
     const { logFloor } = at;
     const firstKept = this.#context.firstKept(logFloor);
     try {
-      for (const { meta: written } of put) shelf.prepare(written.number, known);
+      for (const { meta: written } of put) versionSet.prepare(written.number, keyFilter);
       // Build the edit in a callback, so that each database's count of live keys is read at the moment the edit is
       // written. The edit then reflects every compaction that precedes it in the manifest. Later compactions record
       // their count changes in their own edits.
       await manifest.append(() => ({
         put,
         logFloor,
-        state: withKeptLog(at.state, firstKept, logFloor),
+        state: withRetainedSegment(at.state, firstKept, logFloor),
         counts: new Map(at.counts),
         nextTable: control.nextTable,
       }));
     } catch (error) {
-      shelf.discard(metas, error);
+      versionSet.discard(metas, error);
       throw error;
     }
-    shelf.install(manifest.contents.tables.values());
+    versionSet.install(manifest.contents.tables.values());
     if (!probe.planted('memtable-dropped-before-its-table')) memtables.flushed(held, this.#nextRank - 1);
-    if (probe.cruel('flushed-memtable-not-kept')) memtables.letKeptGo();
+    if (probe.cruel('flushed-memtable-not-kept')) memtables.releaseLastFlushed();
     probe.reached('memtable-flushed');
     this.#context.logFreed(firstKept);
     this.#context.changed();
@@ -155,22 +155,22 @@ export class Flusher {
     }
   }
 
-  #write({ memtable }: HeldMemtable, known: KnownKeys): Promise<FlushResult> {
+  #write({ memtable }: RefCountedMemtable, keyFilter: GlobalKeyFilter): Promise<FlushResult> {
     if (memtable.count === 0) return Promise.resolve({ metas: [] });
-    const { control, disk, options, shelf } = this.#context;
+    const { control, disk, options, versionSet } = this.#context;
     const { chunks } = memtable.arena;
-    const targetBytes = tableBytesFor(freeBytes(disk), shelf.liveBytes, options.tableBytes);
+    const targetBytes = targetTableBytes(freeDiskBytes(disk), versionSet.liveBytes, options.tableBytes);
     const isShort = targetBytes < options.tableBytes;
     const job: FlushJob = {
       // Reserve enough table numbers for the output. Every table but the last holds at least `targetBytes`, which
       // bounds how many tables the flush can write.
-      outputs: control.outputs(isShort ? 2 + 2 * Math.ceil(memtable.usedBytes / targetBytes) : 1),
+      outputs: control.allocateOutputs(isShort ? 2 + 2 * Math.ceil(memtable.usedBytes / targetBytes) : 1),
       ...(isShort ? { targetBytes } : {}),
-      settings: settingsOf(this.#context, false),
+      settings: tableSettingsOf(this.#context, false),
       entries: memtable.count,
       filled: chunks.map((_, chunk) => memtable.arena.filledBytes(chunk)),
     };
-    const buffers = [known.buffer, ...chunks.map((chunk) => chunk.buffer)];
+    const buffers = [keyFilter.buffer, ...chunks.map((chunk) => chunk.buffer)];
     return control.run<FlushResult>('flush', job, buffers, true);
   }
 

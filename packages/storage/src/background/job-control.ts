@@ -6,19 +6,19 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Executor } from '@torc/base/ports/executor';
 import type { Random } from '@torc/base/ports/random';
 import {
-  CONTROL_ABORT,
-  CONTROL_BYTES,
-  CONTROL_RATE,
-  CONTROL_SCRUB_RATE,
-  CONTROL_YIELD,
+  ABORT_FLAG_INDEX,
+  CONTROL_BUFFER_BYTES,
+  COMPACTION_RATE_INDEX,
+  SCRUB_RATE_INDEX,
+  PAUSE_FLAG_INDEX,
   decodeJob,
   encodeJob,
   type OutputFile,
   type RemoveJob,
 } from '../jobs/job-codec.ts';
-import { JobRates, type PacedJob } from './job-rates.ts';
+import { JobRateLimits, type RateLimitedJob } from './job-rate-limits.ts';
 
-export interface JobPorts {
+export interface JobControlPorts {
   readonly executor: Executor;
   readonly random: Random;
   readonly clock: Clock;
@@ -29,15 +29,15 @@ export interface JobPorts {
  * committed to the file system's journal, which slows syncs of the commit log. One such sync was measured to block the
  * main thread for 35 ms.
  */
-const AFTERMATH_MS = 1000;
+const BUSY_AFTER_JOB_MS = 1000;
 
 export class JobControl {
-  readonly rates: JobRates;
+  readonly rates: JobRateLimits;
   readonly #executor: Executor;
   readonly #clock: Clock;
-  readonly #aside: (work: Promise<unknown>) => void;
+  readonly #inBackground: (work: Promise<unknown>) => void;
   readonly #random: Random;
-  readonly #shared = new SharedArrayBuffer(CONTROL_BYTES);
+  readonly #shared = new SharedArrayBuffer(CONTROL_BUFFER_BYTES);
   readonly #words = new Int32Array(this.#shared);
   #nextTable: number;
   #urgent = 0;
@@ -45,11 +45,11 @@ export class JobControl {
   #busyUntilMs = 0;
 
   /** `inBackground` receives the promises of background work that is not awaited. */
-  constructor(ports: JobPorts, nextTable: number, aside: (work: Promise<unknown>) => void) {
-    this.rates = new JobRates(ports.clock);
+  constructor(ports: JobControlPorts, nextTable: number, inBackground: (work: Promise<unknown>) => void) {
+    this.rates = new JobRateLimits(ports.clock);
     this.#executor = ports.executor;
     this.#clock = ports.clock;
-    this.#aside = aside;
+    this.#inBackground = inBackground;
     this.#random = ports.random;
     this.#nextTable = nextTable;
   }
@@ -64,7 +64,7 @@ export class JobControl {
     return this.#running > 0 || this.#clock.monotonicMs() < this.#busyUntilMs;
   }
 
-  outputs(count: number): OutputFile[] {
+  allocateOutputs(count: number): OutputFile[] {
     return Array.from({ length: count }, () => {
       const number = this.#nextTable;
       this.#nextTable += 1;
@@ -84,7 +84,7 @@ export class JobControl {
 
   /** Like `run`, for a job whose input is already encoded. */
   async runEncoded<R>(kind: string, input: Uint8Array, buffers: readonly SharedArrayBuffer[]): Promise<R> {
-    return decodeJob<R>(await this.#counted(this.#executor.run(kind, input, [this.#shared, ...buffers])));
+    return decodeJob<R>(await this.#trackRunning(this.#executor.run(kind, input, [this.#shared, ...buffers])));
   }
 
   /** Like `run`, for a job that writes nothing and therefore does not delay log syncs. */
@@ -94,39 +94,39 @@ export class JobControl {
 
   /** Deletes obsolete files in the background. Files that cannot be deleted now are deleted at the next startup. */
   remove(paths: readonly string[]): void {
-    if (paths.length > 0) this.#aside(this.removeAndWait(paths));
+    if (paths.length > 0) this.#inBackground(this.removeAndWait(paths));
   }
 
   removeAndWait(paths: readonly string[]): Promise<unknown> {
     const job: RemoveJob = { paths };
-    return paths.length === 0 ? Promise.resolve() : this.#counted(this.#executor.run('remove', encodeJob(job)));
+    return paths.length === 0 ? Promise.resolve() : this.#trackRunning(this.#executor.run('remove', encodeJob(job)));
   }
 
-  async #counted<R>(work: Promise<R>): Promise<R> {
+  async #trackRunning<R>(work: Promise<R>): Promise<R> {
     this.#running += 1;
     try {
       return await work;
     } finally {
       this.#running -= 1;
-      this.#busyUntilMs = this.#clock.monotonicMs() + AFTERMATH_MS;
+      this.#busyUntilMs = this.#clock.monotonicMs() + BUSY_AFTER_JOB_MS;
     }
   }
 
-  setRate(job: PacedJob, bytesPerSecond: number): void {
+  setRate(job: RateLimitedJob, bytesPerSecond: number): void {
     Atomics.store(
       this.#words,
-      job === 'scrub' ? CONTROL_SCRUB_RATE : CONTROL_RATE,
+      job === 'scrub' ? SCRUB_RATE_INDEX : COMPACTION_RATE_INDEX,
       Math.min(bytesPerSecond, 0x7fffffff),
     );
   }
 
   /** Makes running jobs fail at their next check of the abort flag. */
   abort(): void {
-    Atomics.store(this.#words, CONTROL_ABORT, 1);
+    Atomics.store(this.#words, ABORT_FLAG_INDEX, 1);
   }
 
   #setUrgent(by: number): void {
     this.#urgent += by;
-    Atomics.store(this.#words, CONTROL_YIELD, this.#urgent);
+    Atomics.store(this.#words, PAUSE_FLAG_INDEX, this.#urgent);
   }
 }

@@ -4,13 +4,13 @@
  * compaction. Callers poll `status` for its progress.
  */
 import type { Compactor } from './compactor.ts';
-import type { SweepOutcome } from './pending-sweep.ts';
-import type { Reclaimer } from './reclaimer.ts';
-import { isStorageFailure, type TablesContext } from './tables-context.ts';
+import type { FullCompactionOutcome } from './pending-full-compaction.ts';
+import type { SpaceReclaimer } from './space-reclaimer.ts';
+import { isStorageFailure, type BackgroundContext } from './background-context.ts';
 
 export interface CompactionStatus {
   /** The state of the latest manual compaction, or `idle` if none has been requested since the engine opened. */
-  readonly state: 'idle' | 'running' | SweepOutcome;
+  readonly state: 'idle' | 'running' | FullCompactionOutcome;
   /** Size of the tables and the commit log when the compaction began; 0 while idle. */
   readonly bytesBefore: number;
   /** Current size of the tables and the commit log. */
@@ -20,14 +20,14 @@ export interface CompactionStatus {
 }
 
 export class ManualCompaction {
-  readonly #context: TablesContext;
+  readonly #context: BackgroundContext;
   readonly #compactor: Compactor;
-  readonly #reclaimer: Reclaimer;
+  readonly #reclaimer: SpaceReclaimer;
   #state: CompactionStatus['state'] = 'idle';
   #bytesBefore = 0;
   #isRequested = false;
 
-  constructor(context: TablesContext, compactor: Compactor, reclaimer: Reclaimer) {
+  constructor(context: BackgroundContext, compactor: Compactor, reclaimer: SpaceReclaimer) {
     this.#context = context;
     this.#compactor = compactor;
     this.#reclaimer = reclaimer;
@@ -39,7 +39,7 @@ export class ManualCompaction {
     if (this.#state === 'running') return;
     this.#bytesBefore = this.#storedBytes();
     this.#state = 'running';
-    this.#context.aside(this.#run());
+    this.#context.inBackground(this.#run());
   }
 
   status(): CompactionStatus {
@@ -51,7 +51,7 @@ export class ManualCompaction {
   }
 
   async #run(): Promise<void> {
-    let outcome: SweepOutcome = 'done';
+    let outcome: FullCompactionOutcome = 'done';
     while (this.#isRequested) {
       this.#isRequested = false;
       outcome = await this.#pass();
@@ -59,7 +59,7 @@ export class ManualCompaction {
     this.#state = outcome;
   }
 
-  async #pass(): Promise<SweepOutcome> {
+  async #pass(): Promise<FullCompactionOutcome> {
     const { memtables, isFull } = this.#context;
     const unflushed = [memtables.active, ...memtables.frozen].filter(({ memtable }) => memtable.count > 0);
     try {
@@ -71,11 +71,11 @@ export class ManualCompaction {
     // Note whether every memtable was flushed. The compaction below runs either way, because it may still free space.
     const isFlushed = unflushed.every(({ rank }) => rank >= 0);
     const flushOutcome = isFlushed ? 'done' : isFull() ? 'no-space' : 'failed';
-    const outcome = await this.#compactor.sweep({ rewritesBottom: true });
+    const outcome = await this.#compactor.compactFully({ rewritesBottom: true });
     return outcome === 'done' ? flushOutcome : outcome;
   }
 
   #storedBytes(): number {
-    return this.#context.shelf.liveBytes + this.#reclaimer.logFileBytes();
+    return this.#context.versionSet.liveBytes + this.#reclaimer.logFileBytes();
   }
 }

@@ -4,17 +4,17 @@
  * Counting the obsolete bytes at write time would not be enough. A follower applies a delete without reading the
  * deleted value, so it does not know the value's size. Such counts would also be lost in a restart.
  */
-import { winnerIsTombstone } from '@torc/base/record/single';
-import { inputOf, type SampleJob, type SampleResult } from '../jobs/job-codec.ts';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { toInputTable, type SampleJob, type SampleResult } from '../jobs/job-codec.ts';
 import { EngineKey } from '../key.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
-import type { Run } from '../version/version.ts';
-import type { TablesContext } from './tables-context.ts';
+import type { SortedRun } from '../version/version.ts';
+import type { BackgroundContext } from './background-context.ts';
 
 /** With this many samples, the standard error of an estimated fraction is at most 4.5 %. */
 const SAMPLES = 128;
 
-export interface Garbage {
+export interface GarbageEstimate {
   /** Size of the tables that were sampled. */
   readonly tableBytes: number;
   /** Estimated bytes of table records that are obsolete because another table has a newer version of their key. */
@@ -32,8 +32,13 @@ export interface Garbage {
  * Estimates the obsolete bytes in the tables by sampling them. Rejects with a `DamageError`, `DiskError` or
  * `ExecutorError` if a table cannot be read.
  */
-export async function measureGarbage({ shelf, control, manifest, memtables }: TablesContext): Promise<Garbage> {
-  const version = shelf.current;
+export async function measureGarbage({
+  versionSet,
+  control,
+  manifest,
+  memtables,
+}: BackgroundContext): Promise<GarbageEstimate> {
+  const version = versionSet.current;
   const tableBytes = version.runs.reduce((sum, run) => sum + run.bytes, 0);
   const stride = tableBytes / SAMPLES;
   const { hashKey0, hashKey1 } = manifest.contents;
@@ -52,7 +57,7 @@ export async function measureGarbage({ shelf, control, manifest, memtables }: Ta
  * Chooses the file offsets to sample, one every `stride` bytes across all tables. Damaged tables are skipped, because
  * compaction skips them too.
  */
-function withOffsets(runs: readonly Run[], stride: number): SampleJob['runs'] {
+function withOffsets(runs: readonly SortedRun[], stride: number): SampleJob['runs'] {
   let next = stride / 2;
   return runs.map((run) => ({
     tables: run.tables.flatMap((live) => {
@@ -60,7 +65,7 @@ function withOffsets(runs: readonly Run[], stride: number): SampleJob['runs'] {
       const offsets: number[] = [];
       for (; next < meta.fileBytes; next += stride) offsets.push(Math.floor(next));
       next -= meta.fileBytes;
-      return damaged.length > 0 ? [] : [{ ...inputOf(live), offsets }];
+      return damaged.length > 0 ? [] : [{ ...toInputTable(live), offsets }];
     }),
   }));
 }
@@ -70,7 +75,7 @@ function withOffsets(runs: readonly Run[], stride: number): SampleJob['runs'] {
  * memtable, or 0 if no memtable has a newer version.
  */
 function freedShare({ active, frozen }: MemtableSet, keyBytes: Uint8Array, recordBytes: number): number {
-  const key = new EngineKey().aimAt(keyBytes, 0, keyBytes.length);
+  const key = new EngineKey().pointAtEncoded(keyBytes, 0, keyBytes.length);
   for (const { memtable } of [active, ...frozen]) {
     const ref = memtable.find(key);
     if (ref === 0) continue;

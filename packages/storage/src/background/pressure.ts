@@ -18,17 +18,17 @@ export interface Backlog {
 
 /** Returns the engine's backlog, or `undefined` if it has no tables and no frozen memtable. */
 export function backlogOf(
-  { memtables, shelf, flusher }: Pick<EngineParts, 'memtables' | 'shelf' | 'flusher'>,
+  { memtables, versionSet, flusher }: Pick<EngineParts, 'memtables' | 'versionSet' | 'flusher'>,
   { memtableBytes }: Pick<EngineOptions, 'memtableBytes'>,
 ): Backlog | undefined {
-  const runs = shelf.current.runs.length;
+  const runs = versionSet.current.runs.length;
   if (memtables.frozen.length === 0 && runs === 0) return undefined;
   return { unflushedBytes: memtables.usedBytes, memtableBytes, runs, flushBytesPerSecond: flusher.bytesPerSecond };
 }
 
 /**
  * Write throttling starts at `FREE_MEMTABLES` unflushed memtables or `FREE_RUNS` sorted runs. It increases up to its
- * full level at `FULL_MEMTABLES` or `FULL_RUNS`, where `pressureOf` returns 1.
+ * full level at `FULL_MEMTABLES` or `FULL_RUNS`, where `writePressureOf` returns 1.
  */
 const FREE_MEMTABLES = 2;
 const FULL_MEMTABLES = 3.5;
@@ -37,8 +37,8 @@ const FREE_RUNS = 16;
 const FULL_RUNS = 40;
 
 /**
- * At full write throttling (when `pressureOf` returns 1), the write rate is limited to `MIN_SHARE` of the flush speed.
- * If the backlog keeps growing, each further unflushed memtable multiplies that limit by `SHARE_A_MEMTABLE`.
+ * At full write throttling (when `writePressureOf` returns 1), the write rate is limited to `MIN_SHARE` of the flush
+ * speed. If the backlog keeps growing, each further unflushed memtable multiplies that limit by `SHARE_A_MEMTABLE`.
  */
 const MIN_SHARE = 0.1;
 const SHARE_A_MEMTABLE = 1 / 3;
@@ -47,8 +47,8 @@ const SHARE_A_MEMTABLE = 1 / 3;
 const MAX_DELAY_MS = 500;
 
 /** Returns how long to delay a batch of `openBytes`, in ms. */
-export function delayMs(openBytes: number, backlog: Backlog | undefined): number {
-  const pressure = pressureOf(backlog);
+export function writeDelayMs(openBytes: number, backlog: Backlog | undefined): number {
+  const pressure = writePressureOf(backlog);
   if (pressure <= 0 || backlog === undefined) return 0;
   const beyond = Math.max(backlog.unflushedBytes / backlog.memtableBytes - FULL_MEMTABLES, 0);
   const share = (1 + (MIN_SHARE - 1) * pressure) * SHARE_A_MEMTABLE ** beyond;
@@ -59,7 +59,7 @@ export function delayMs(openBytes: number, backlog: Backlog | undefined): number
  * Returns how strongly writes should be throttled. 0 means not at all. 1 means that the unflushed memtables or the
  * sorted runs have reached their intended maximum.
  */
-export function pressureOf(backlog: Backlog | undefined): number {
+export function writePressureOf(backlog: Backlog | undefined): number {
   if (backlog === undefined) return 0;
   const { unflushedBytes, memtableBytes, runs } = backlog;
   const memtables = unflushedBytes / memtableBytes;
@@ -83,12 +83,12 @@ export function isMemoryFull(usedBytes: number, memtableBytes: number): boolean 
  */
 const OVERRUN_BYTES: number = 8 * 1024 * 1024;
 
-export function isOverrun(usedBytes: number, memtableBytes: number): boolean {
+export function isOverHardLimit(usedBytes: number, memtableBytes: number): boolean {
   return usedBytes > MAX_MEMTABLES * memtableBytes + OVERRUN_BYTES;
 }
 
 /** Throws a `Refusal` if the disk is full or too much data is waiting to be flushed. */
-export function requireRoom(isDiskFull: boolean, usedBytes: number, memtableBytes: number): void {
+export function requireWriteCapacity(isDiskFull: boolean, usedBytes: number, memtableBytes: number): void {
   if (isDiskFull) {
     throw new Refusal('disk-full', 'the disk is full: nothing was written; reads and deletes still work');
   }

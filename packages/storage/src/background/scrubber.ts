@@ -15,10 +15,10 @@ import type { KeyRange } from '../key.ts';
 import { rangeOfTable } from '../sstable/table-blocks.ts';
 import type { LiveTable } from '../version/version.ts';
 import { isKnownDamage } from '../version/key-ranges.ts';
-import type { TablesContext } from './tables-context.ts';
+import type { BackgroundContext } from './background-context.ts';
 
 /** Delay before the scrubber's first pass over the tables, to avoid adding load during startup. */
-export const SCRUB_FIRST_MS = 60_000;
+export const SCRUB_START_DELAY_MS = 60_000;
 /** Pause between the scrubber's passes over the tables. */
 export const SCRUB_PAUSE_MS = 3_600_000;
 
@@ -45,7 +45,7 @@ export interface ScrubReport {
 }
 
 export class Scrubber {
-  readonly #context: TablesContext;
+  readonly #context: BackgroundContext;
   readonly #marker: DamageMarker;
   /**
    * Records the order in which tables were last checked. Maps a table number to the value of the check counter
@@ -53,7 +53,7 @@ export class Scrubber {
    */
   readonly #scrubbed = new Map<number, number>();
   /** Blocks found damaged, as `table:offset`. */
-  readonly #known = new Set<string>();
+  readonly #damagedBlocks = new Set<string>();
   #running: Promise<ScrubReport> | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -64,10 +64,10 @@ export class Scrubber {
   #bytes = 0;
   #failures = 0;
 
-  constructor(context: TablesContext, marker: DamageMarker) {
+  constructor(context: BackgroundContext, marker: DamageMarker) {
     this.#context = context;
     this.#marker = marker;
-    this.#begin(SCRUB_FIRST_MS);
+    this.#scheduleRound(SCRUB_START_DELAY_MS);
   }
 
   get report(): ScrubReport {
@@ -76,7 +76,7 @@ export class Scrubber {
       tables: this.#tables,
       blocks: this.#blocks,
       bytes: this.#bytes,
-      damagedBlocks: this.#known.size,
+      damagedBlocks: this.#damagedBlocks.size,
       failures: this.#failures,
     };
   }
@@ -90,7 +90,7 @@ export class Scrubber {
       .then(() => this.#round())
       .finally(() => {
         this.#running = undefined;
-        this.#begin(SCRUB_PAUSE_MS);
+        this.#scheduleRound(SCRUB_PAUSE_MS);
       });
     return this.#running;
   }
@@ -106,25 +106,25 @@ export class Scrubber {
     await this.#running;
   }
 
-  #begin(delayMs: number): void {
-    const { clock, options, aside } = this.#context;
+  #scheduleRound(delayMs: number): void {
+    const { clock, options, inBackground } = this.#context;
     this.#timer?.cancel();
     if (this.#isStopped || options.scrubBytesPerSecond === 0) return;
-    this.#timer = clock.setTimer(delayMs, () => aside(this.scrubAll().then(ignore)));
+    this.#timer = clock.setTimer(delayMs, () => inBackground(this.scrubAll().then(ignore)));
   }
 
   async #round(): Promise<ScrubReport> {
-    const { shelf, control, probe } = this.#context;
+    const { versionSet, control, probe } = this.#context;
     const before = control.nextTable;
     const began = this.#steps;
     for (;;) {
-      const tables = shelf.current.runs.flatMap((run) => run.tables);
-      this.#forgetGone(tables);
+      const tables = versionSet.current.runs.flatMap((run) => run.tables);
+      this.#forgetDeletedTables(tables);
       const live = this.#next(tables, before, began);
       if (live === undefined || this.#isOver()) break;
       // Pin only the table being checked. A check can take a minute, and pinning all tables would keep obsolete ones on
       // disk for that long.
-      const version = shelf.pinAlone(live);
+      const version = versionSet.pinTable(live);
       try {
         await this.#scrub(live);
       } finally {
@@ -181,17 +181,17 @@ export class Scrubber {
       this.#blocks += blocks;
       this.#bytes += bytes;
       this.#failures += unreadable;
-      for (const block of damaged) await this.#found(number, block);
+      for (const block of damaged) await this.#recordDamage(number, block);
     } catch (error) {
-      if (!isOfTheDisk(error)) throw error;
+      if (!isStorageError(error)) throw error;
       if (this.#isOver()) return;
       this.#failures += 1;
       probe.reached('scrub-failed');
     }
   }
 
-  async #found(number: number, { offset, range }: DamagedBlock): Promise<void> {
-    this.#known.add(`${number}:${offset}`);
+  async #recordDamage(number: number, { offset, range }: DamagedBlock): Promise<void> {
+    this.#damagedBlocks.add(`${number}:${offset}`);
     await this.#marker.exclusively(async () => {
       const placed = this.#context.manifest.contents.tables.get(number);
       if (placed === undefined || this.#isOver() || isKnownDamage(placed, range)) return;
@@ -199,7 +199,7 @@ export class Scrubber {
     });
   }
 
-  #forgetGone(tables: readonly LiveTable[]): void {
+  #forgetDeletedTables(tables: readonly LiveTable[]): void {
     const live = new Set(tables.map(({ placed }) => placed.meta.number));
     for (const number of this.#scrubbed.keys()) if (!live.has(number)) this.#scrubbed.delete(number);
   }
@@ -209,7 +209,7 @@ export class Scrubber {
   }
 }
 
-function isOfTheDisk(error: unknown): boolean {
+function isStorageError(error: unknown): boolean {
   return (
     error instanceof DiskError ||
     error instanceof DamageError ||

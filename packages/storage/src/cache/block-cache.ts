@@ -15,9 +15,9 @@
  * would stall the event loop for 10 to 40 ms, and the next garbage collection would stall it for as long again.
  */
 import { copyBytes } from '@torc/base/bytes';
-import { BlockMemory, sizeFor } from './block-memory.ts';
+import { BlockBufferPool, bufferSizeFor } from './block-buffer-pool.ts';
 import { BlockSlots } from './block-slots.ts';
-import { RefTables } from './ref-tables.ts';
+import { ShardedHashIndex } from './sharded-hash-index.ts';
 import { SegmentedLru } from './segmented-lru.ts';
 
 /** Memory per cached block beyond its data: the view, the buffer object, the slot and the index entry. */
@@ -37,7 +37,7 @@ const MAX_SPARE_SHARE = 1 / 3;
 const SPARE_TURNS = 256;
 
 /** Maximum number of blocks that `dropTable` removes per event-loop turn. */
-export const DROPS_PER_TURN = 512;
+export const MAX_REMOVALS_PER_TURN = 512;
 
 /**
  * The cache remembers the blocks that its admission policy (`admits`) recently rejected. That history has one entry per
@@ -47,21 +47,21 @@ const BYTES_PER_REFUSAL = 4096;
 
 const TWO_32 = 4294967296;
 
-export interface BlockCacheParts {
+export interface BlockCacheOptions {
   /** Overwrites buffers before reuse, so that tests detect a block that is used after its event-loop turn. */
   readonly poison?: boolean;
 }
 
 export class BlockCache {
-  readonly #index = new RefTables();
+  readonly #index = new ShardedHashIndex();
   readonly #slots = new BlockSlots();
-  readonly #memory: BlockMemory;
+  readonly #memory: BlockBufferPool;
   readonly #eviction = new SegmentedLru();
   /** Numbers of the deleted tables that may still have blocks in the cache. */
   readonly #dropped: number[] = [];
   /** Direct-mapped table of the hashes of blocks that `admits` recently rejected. */
   #refused = new Uint32Array(0);
-  #dropsLeft = DROPS_PER_TURN;
+  #removalsLeft = MAX_REMOVALS_PER_TURN;
   #limitBytes = 0;
   /** Maximum bytes of cached blocks. The rest of the cache's memory limit is reserved for spare buffers. */
   #blockLimit = 0;
@@ -78,8 +78,8 @@ export class BlockCache {
   #misses = 0;
   #evictions = 0;
 
-  constructor(limitBytes: number, parts: BlockCacheParts = {}) {
-    this.#memory = new BlockMemory(parts.poison ?? false, (slot) => this.#evict(slot));
+  constructor(limitBytes: number, parts: BlockCacheOptions = {}) {
+    this.#memory = new BlockBufferPool(parts.poison ?? false, (slot) => this.#evict(slot));
     this.resize(limitBytes);
   }
 
@@ -158,7 +158,7 @@ export class BlockCache {
     copyBytes(bytes, start, end, block, 0);
     this.#dropOne();
     this.#evictTo(this.#blockLimit - charge);
-    if (this.#memory.isGone(block)) return undefined;
+    if (this.#memory.isSlabReleased(block)) return undefined;
     this.#add(hash, tableNumber, offset, block);
     return block;
   }
@@ -167,24 +167,24 @@ export class BlockCache {
   dropTable(tableNumber: number): void {
     if (this.#slots.firstOf(tableNumber) < 0) return;
     this.#dropped.push(tableNumber);
-    while (this.#dropsLeft > 0 && this.#dropOne()) this.#dropsLeft -= 1;
+    while (this.#removalsLeft > 0 && this.#dropOne()) this.#removalsLeft -= 1;
   }
 
   resize(limitBytes: number): void {
     this.#limitBytes = limitBytes;
-    this.#divide(this.#largestTurnBytes);
+    this.#splitLimit(this.#largestTurnBytes);
     this.#index.shrink();
   }
 
   /** Call at the end of an event-loop turn. Invalidates the blocks that `get` and `put` have returned. */
   turnEnded(): void {
     const leftBytes = this.#memory.turnEnded();
-    this.#dropsLeft = DROPS_PER_TURN;
+    this.#removalsLeft = MAX_REMOVALS_PER_TURN;
     this.#largestTurnBytes = Math.max(this.#largestTurnBytes, leftBytes);
     this.#turns += 1;
-    if (leftBytes > this.#spareLimit) this.#divide(leftBytes);
+    if (leftBytes > this.#spareLimit) this.#splitLimit(leftBytes);
     if (this.#turns < SPARE_TURNS) return;
-    this.#divide(this.#largestTurnBytes);
+    this.#splitLimit(this.#largestTurnBytes);
     this.#largestTurnBytes = 0;
     this.#turns = 0;
   }
@@ -193,10 +193,10 @@ export class BlockCache {
    * Divides the cache's memory limit: about `spareBytes` for unused buffers awaiting reuse, and the rest for cached
    * blocks.
    */
-  #divide(spareBytes: number): void {
-    const least = Math.floor(this.#limitBytes * MIN_SPARE_SHARE);
-    const most = Math.floor(this.#limitBytes * MAX_SPARE_SHARE);
-    this.#spareLimit = Math.min(Math.max(spareBytes, least), most);
+  #splitLimit(spareBytes: number): void {
+    const min = Math.floor(this.#limitBytes * MIN_SPARE_SHARE);
+    const max = Math.floor(this.#limitBytes * MAX_SPARE_SHARE);
+    this.#spareLimit = Math.min(Math.max(spareBytes, min), max);
     this.#blockLimit = this.#limitBytes - this.#spareLimit;
     this.#memory.resize(this.#spareLimit);
     this.#eviction.resize(this.#blockLimit);
@@ -219,7 +219,7 @@ export class BlockCache {
     }
     const slot = this.#slots.add(tableNumber, offset, block);
     this.#index.insert(hash, slot + 1);
-    this.#memory.placed(block, slot);
+    this.#memory.setSlot(block, slot);
     const charge = chargeFor(block.length);
     this.#eviction.add(slot, charge);
     this.#blockBytes += charge;
@@ -228,7 +228,7 @@ export class BlockCache {
 
   #remove(slot: number): void {
     const hash = blockHash(this.#slots.tableNumberOf(slot), this.#slots.offsetOf(slot));
-    this.#index.tableOf(hash).remove(this.#index.placeOf(hash, slot + 1));
+    this.#index.tableOf(hash).remove(this.#index.slotOf(hash, slot + 1));
     this.#eviction.remove(slot);
     const block = this.#slots.blockAt(slot);
     this.#blockBytes -= chargeFor(block.length);
@@ -277,5 +277,5 @@ export function blockHash(tableNumber: number, offset: number): number {
 }
 
 function chargeFor(length: number): number {
-  return sizeFor(length) + BLOCK_OVERHEAD_BYTES;
+  return bufferSizeFor(length) + BLOCK_OVERHEAD_BYTES;
 }

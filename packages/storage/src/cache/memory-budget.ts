@@ -5,7 +5,7 @@
  * The caches shrink immediately when another part grows, to keep the total within the budget. They grow only in large
  * steps, so that small fluctuations do not resize them constantly.
  */
-import { KEPT_PIECES_BYTES } from '../sstable/piece-memory.ts';
+import { MAX_POOLED_BYTES } from '../sstable/io-buffer-pool.ts';
 
 const RECORD_CACHE_SHARE = 1 / 4;
 
@@ -33,16 +33,16 @@ const RUNTIME_SHARE = 1 / 4;
  * Maximum fraction of the node's memory that is set aside for the I/O buffers of background jobs. Those buffers have a
  * fixed size, which would otherwise take too much of a small budget.
  */
-const PIECES_SHARE = 1 / 16;
+const IO_BUFFERS_SHARE = 1 / 16;
 
 /**
  * Returns how much of a node's memory is available to memtables, indexes and caches. Two amounts are subtracted. One is
  * for the pooled buffers of background jobs. The other is an allowance for untracked memory: garbage collector
  * headroom, fragmentation and small worker buffers.
  */
-export function countedBytes(memoryBytes: number): number {
-  const pieces = Math.min(KEPT_PIECES_BYTES, Math.floor(memoryBytes * PIECES_SHARE));
-  return memoryBytes - Math.min(RUNTIME_BYTES, Math.floor(memoryBytes * RUNTIME_SHARE)) - pieces;
+export function budgetedBytes(memoryBytes: number): number {
+  const bufferPool = Math.min(MAX_POOLED_BYTES, Math.floor(memoryBytes * IO_BUFFERS_SHARE));
+  return memoryBytes - Math.min(RUNTIME_BYTES, Math.floor(memoryBytes * RUNTIME_SHARE)) - bufferPool;
 }
 
 export interface ResizableCache {
@@ -91,13 +91,13 @@ export class MemoryBudget {
     this.#blockFloor = Math.min(BLOCK_CACHE_FLOOR_BYTES, Math.floor(totalBytes * BLOCK_CACHE_FLOOR_SHARE));
     this.#recordFloor = Math.min(RECORD_CACHE_FLOOR_BYTES, Math.floor(totalBytes * RECORD_CACHE_FLOOR_SHARE));
     this.#stepBytes = Math.max(1, Math.floor(totalBytes * STEP_SHARE));
-    this.#settle();
+    this.#resizeCaches();
   }
 
   /** Sets the size of the filters and indexes of all open tables. */
   setPinned(bytes: number): void {
     this.#pinnedBytes = bytes;
-    this.#settle();
+    this.#resizeCaches();
   }
 
   /**
@@ -106,7 +106,7 @@ export class MemoryBudget {
    */
   setMemtables(bytes: number): void {
     this.#memtableBytes = Math.max(bytes, this.#memtableShareBytes);
-    this.#settle();
+    this.#resizeCaches();
   }
 
   report(): MemoryReport {
@@ -131,7 +131,7 @@ export class MemoryBudget {
     return this.#totalBytes - this.#memtableBytes - this.#pinnedBytes;
   }
 
-  #settle(): void {
+  #resizeCaches(): void {
     const left = this.#leftBytes();
     const floor = this.#blockFloor + this.#recordFloor;
     const wanted = Math.max(floor, left - (left % this.#stepBytes));

@@ -13,8 +13,8 @@
  * 3. A ref and its bytes are valid until the next `put`, `clear` or `resize`. After `lend`, the bytes stay valid.
  */
 import { type EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
-import { entryBytes, MAX_CHUNK_BYTES, RecordLog, refBehind } from './record-log.ts';
-import { RefTables } from './ref-tables.ts';
+import { entryBytes, MAX_CHUNK_BYTES, RecordArena, refAfter } from './record-arena.ts';
+import { ShardedHashIndex } from './sharded-hash-index.ts';
 
 const MIN_CHUNK_BYTES = 4096;
 
@@ -37,8 +37,8 @@ const MAX_ENTRY_SHARE = 1 / 8;
 const MAX_KEPT_SHARE = 1 / 4;
 
 export class RecordCache {
-  #log = new RecordLog();
-  readonly #index = new RefTables();
+  #arena = new RecordArena();
+  readonly #index = new ShardedHashIndex();
   #limitBytes = 0;
   #chunkBytes = MIN_CHUNK_BYTES;
   #count = 0;
@@ -54,7 +54,7 @@ export class RecordCache {
   }
 
   get bytes(): number {
-    return this.#log.bytes + this.#index.bytes;
+    return this.#arena.bytes + this.#index.bytes;
   }
 
   get count(): number {
@@ -80,29 +80,29 @@ export class RecordCache {
         this.#misses += 1;
         return 0;
       }
-      if (table.hashAt(at) === hash && this.#log.holds(ref, key)) {
+      if (table.hashAt(at) === hash && this.#arena.holds(ref, key)) {
         this.#hits += 1;
-        this.#log.markAsked(ref);
+        this.#arena.markReferenced(ref);
         return ref;
       }
     }
   }
 
   bytesOf(ref: number): Uint8Array {
-    return this.#log.bytesOf(ref);
+    return this.#arena.bytesOf(ref);
   }
 
   recordAt(ref: number): number {
-    return this.#log.recordAt(ref);
+    return this.#arena.recordAt(ref);
   }
 
   recordEnd(ref: number): number {
-    return this.#log.recordEnd(ref);
+    return this.#arena.recordEnd(ref);
   }
 
   /** Returns a DataView of `bytesOf(ref)`, and guarantees that the record in those bytes is never overwritten. */
   lend(ref: number): DataView {
-    return this.#log.lend(ref);
+    return this.#arena.lend(ref);
   }
 
   /** Caches a copy of the record in `[start, end)`. The source must not be this cache's own memory. */
@@ -112,8 +112,8 @@ export class RecordCache {
       this.remove(key, hash);
       return;
     }
-    const ref = this.#log.append(key, hash, record, start, end);
-    const at = this.#place(key, hash);
+    const ref = this.#arena.append(key, hash, record, start, end);
+    const at = this.#slotOf(key, hash);
     if (at >= 0) {
       this.#index.tableOf(hash).replace(at, ref);
     } else {
@@ -128,7 +128,7 @@ export class RecordCache {
    * that holds it is reused.
    */
   remove(key: EngineKey, hash: number): boolean {
-    const at = this.#place(key, hash);
+    const at = this.#slotOf(key, hash);
     if (at < 0) return false;
     this.#index.tableOf(hash).remove(at);
     this.#count -= 1;
@@ -136,7 +136,7 @@ export class RecordCache {
   }
 
   clear(): void {
-    this.#log = new RecordLog();
+    this.#arena = new RecordArena();
     this.#index.clear();
     this.#count = 0;
   }
@@ -148,12 +148,12 @@ export class RecordCache {
     this.#index.shrink();
   }
 
-  #place(key: EngineKey, hash: number): number {
+  #slotOf(key: EngineKey, hash: number): number {
     const table = this.#index.tableOf(hash);
     for (let at = table.first(hash); ; at = table.next(at)) {
       const ref = table.refAt(at);
       if (ref === 0) return -1;
-      if (table.hashAt(at) === hash && this.#log.holds(ref, key)) return at;
+      if (table.hashAt(at) === hash && this.#arena.holds(ref, key)) return at;
     }
   }
 
@@ -162,7 +162,7 @@ export class RecordCache {
    * chunk.
    */
   #makeRoom(length: number): boolean {
-    const log = this.#log;
+    const log = this.#arena;
     while (!log.fits(length)) {
       if (this.bytes + this.#chunkBytes <= this.#limitBytes && log.canAddChunk) log.addChunk(this.#chunkBytes);
       else if (log.chunks === 0) return false;
@@ -178,20 +178,20 @@ export class RecordCache {
    * chunk's size, and are moved to the front of the chunk. Returns the number of bytes kept.
    */
   #empty(keptShare: number): number {
-    const log = this.#log;
+    const log = this.#arena;
     const chunk = log.oldestChunk;
     const keptLimit = log.chunkBytes(chunk) * keptShare;
     const end = log.endRef(chunk);
     const first = log.firstRef(chunk);
     let kept = 0;
-    for (let ref = first, length = 0; ref < end; ref = refBehind(ref, length)) {
+    for (let ref = first, length = 0; ref < end; ref = refAfter(ref, length)) {
       length = log.entryBytesAt(ref);
       const hash = log.hashOf(ref);
-      const at = this.#index.placeOf(hash, ref);
+      const at = this.#index.slotOf(hash, ref);
       if (at < 0) continue;
       const table = this.#index.tableOf(hash);
-      if (log.wasAsked(ref) && kept + length <= keptLimit) {
-        const to = refBehind(first, kept);
+      if (log.isReferenced(ref) && kept + length <= keptLimit) {
+        const to = refAfter(first, kept);
         log.moveDown(ref, to);
         table.replace(at, to);
         kept += length;
@@ -204,17 +204,17 @@ export class RecordCache {
   }
 
   #reuseOldest(): void {
-    this.#log.reclaimOldest();
-    this.#log.turnOldest(this.#empty(MAX_KEPT_SHARE));
+    this.#arena.reclaimOldest();
+    this.#arena.recycleOldest(this.#empty(MAX_KEPT_SHARE));
   }
 
   #dropOldest(): void {
     this.#empty(0);
-    this.#log.dropOldest();
+    this.#arena.dropOldest();
   }
 
   #dropToLimit(): void {
-    while (this.bytes > this.#limitBytes && this.#log.chunks > 0) this.#dropOldest();
+    while (this.bytes > this.#limitBytes && this.#arena.chunks > 0) this.#dropOldest();
     if (this.bytes > this.#limitBytes) this.clear();
   }
 }

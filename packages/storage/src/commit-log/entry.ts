@@ -10,10 +10,10 @@
  * name, and the record is a u64. An entry of kind `patch` holds a patch (`base/record/patch.ts`) in place of a record.
  * Its base is the result of the key's previous entry, which lies in a segment of the same memtable.
  */
-import { readU32, readU53, writeU32, writeU53, copyWords } from '@torc/base/bytes';
+import { readU32, readU53, writeU32, writeU53, copyViewBytes } from '@torc/base/bytes';
 
 export const ENTRY_HEADER_BYTES = 8;
-export const ENTRY_WHOLE = 1;
+export const ENTRY_FULL_RECORD = 1;
 export const ENTRY_PATCH = 2;
 export const ENTRY_STATE = 3;
 
@@ -25,17 +25,18 @@ const KIND_MASK = 0x0f;
 const CHANGE_SHIFT = 4;
 
 /**
- * Values of a log entry's `change` field, which records the entry's effect on the count of live keys. `ADDS_VALUE`
- * raises the count by one, `REMOVES_VALUE` lowers it by one, and `SAME_VALUES` leaves it unchanged.
+ * Values of a log entry's `change` field, which records the entry's effect on the count of live keys.
+ * `KEY_COUNT_INCREMENT` raises the count by one, `KEY_COUNT_DECREMENT` lowers it by one, and `KEY_COUNT_UNCHANGED`
+ * leaves it unchanged.
  */
-export const ADDS_VALUE = 1;
-export const REMOVES_VALUE = 2;
-export const SAME_VALUES = 0;
+export const KEY_COUNT_INCREMENT = 1;
+export const KEY_COUNT_DECREMENT = 2;
+export const KEY_COUNT_UNCHANGED = 0;
 
 const STATE_ENTRY_BYTES = ENTRY_HEADER_BYTES + 9;
 
 /** Returns the first 32-bit word of a log entry's header, which packs the key length, `kind` and `change`. */
-export function entryHead(kind: number, change: number, keyBytes: number): number {
+export function packEntryHeader(kind: number, change: number, keyBytes: number): number {
   return keyBytes | (kind << 24) | (change << 28);
 }
 
@@ -47,7 +48,7 @@ export function writeEntryHeader(
   keyBytes: number,
   recordBytes: number,
 ): void {
-  writeU32(into, at, entryHead(kind, change, keyBytes));
+  writeU32(into, at, packEntryHeader(kind, change, keyBytes));
   writeU32(into, at + 4, recordBytes);
 }
 
@@ -55,9 +56,9 @@ export function writeEntryHeader(
  * Encodes a log entry that sets one of the engine's state variables. `name` is the variable's id, from 0 to 255, and
  * `value` is a safe integer.
  */
-export function stateEntry(name: number, value: number): Uint8Array {
+export function encodeStateEntry(name: number, value: number): Uint8Array {
   const bytes = new Uint8Array(STATE_ENTRY_BYTES);
-  writeEntryHeader(bytes, 0, ENTRY_STATE, SAME_VALUES, 1, 8);
+  writeEntryHeader(bytes, 0, ENTRY_STATE, KEY_COUNT_UNCHANGED, 1, 8);
   bytes[ENTRY_HEADER_BYTES] = name;
   writeU53(bytes, ENTRY_HEADER_BYTES + 1, value);
   return bytes;
@@ -84,7 +85,7 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
     const head = readU32(bytes, at);
     const kind = (head >>> 24) & KIND_MASK;
     const change = head >>> (24 + CHANGE_SHIFT);
-    if (change > REMOVES_VALUE) return false;
+    if (change > KEY_COUNT_DECREMENT) return false;
     const keyStart = at + ENTRY_HEADER_BYTES;
     const recordStart = keyStart + (head & 0xffffff);
     const recordEnd = recordStart + readU32(bytes, at + 4);
@@ -92,9 +93,9 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
     if (kind === ENTRY_STATE) {
       if (recordStart - keyStart !== 1 || recordEnd - recordStart !== 8) return false;
       sink.state(bytes[keyStart] as number, readU53(bytes, recordStart));
-    } else if (kind === ENTRY_WHOLE) {
+    } else if (kind === ENTRY_FULL_RECORD) {
       sink.record(change, bytes, keyStart, recordStart, recordEnd);
-    } else if (kind === ENTRY_PATCH && change === SAME_VALUES && recordEnd > recordStart) {
+    } else if (kind === ENTRY_PATCH && change === KEY_COUNT_UNCHANGED && recordEnd > recordStart) {
       sink.patch(bytes, keyStart, recordStart, recordEnd);
     } else {
       return false;
@@ -110,12 +111,12 @@ type KeyRoom = { readonly words: DataView; readonly roomBytes: number };
  * Copies the header and key, but not the record, of each log entry in `[start, end)` to `into`, starting at offset
  * `at`. Entries that do not fit are skipped. Returns the end offset that the copy would have if all entries fitted.
  */
-export function copyKeys(entries: DataView, start: number, end: number, into: KeyRoom, at: number): number {
+export function copyEntryKeys(entries: DataView, start: number, end: number, into: KeyRoom, at: number): number {
   let to = at;
   for (let from = start; from < end; ) {
     const length = ENTRY_HEADER_BYTES + (entries.getUint32(from, true) & 0xffffff);
     if (to + length <= into.roomBytes) {
-      copyWords(entries, from, from + length, into.words, to);
+      copyViewBytes(entries, from, from + length, into.words, to);
       into.words.setUint32(to + 4, 0);
     }
     to += length;

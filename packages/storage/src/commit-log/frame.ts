@@ -32,7 +32,7 @@ export const FILE_FORMAT_VERSION = 2;
  * The version of a directory that may hold typed records and patches. It has the layout of version 2, and exists so
  * that earlier releases refuse the directory.
  */
-export const TYPED_FILE_VERSION = 3;
+export const COLLECTIONS_FORMAT_VERSION = 3;
 
 /** 'TORCLOG1', 'TORCCKP1' and 'TORCMAN1', as two little-endian words each. */
 const MAGIC = {
@@ -44,12 +44,12 @@ const MAGIC = {
 export type FileKind = keyof typeof MAGIC;
 
 /**
- * Frame types. `FRAME_ENTRIES` holds a batch of entries. `FRAME_CLOSED` marks a clean shutdown. `FRAME_END` marks the
- * end of a legacy checkpoint file.
+ * Frame types. `FRAME_TYPE_ENTRIES` holds a batch of entries. `FRAME_TYPE_CLOSED` marks a clean shutdown.
+ * `FRAME_TYPE_END` marks the end of a legacy checkpoint file.
  */
-export const FRAME_ENTRIES = 1;
-export const FRAME_CLOSED = 2;
-export const FRAME_END = 3;
+export const FRAME_TYPE_ENTRIES = 1;
+export const FRAME_TYPE_CLOSED = 2;
+export const FRAME_TYPE_END = 3;
 
 export interface FileHeader {
   readonly kind: FileKind;
@@ -75,7 +75,7 @@ export interface FileHeader {
   readonly olderBytes: number;
 }
 
-export interface ReadFileHeader extends FileHeader {
+export interface DecodedFileHeader extends FileHeader {
   readonly version: number;
   /** Seed for the checksums of the file's frames. It is the checksum of this file header. */
   readonly seed: number;
@@ -100,7 +100,7 @@ export function encodeFileHeader(header: FileHeader, into: Uint8Array): number {
 }
 
 /** Decodes the header at the start of a file. Returns an error description if it is invalid. */
-export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): ReadFileHeader | string {
+export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): DecodedFileHeader | string {
   if (bytes.length < FILE_HEADER_BYTES) return 'the file is shorter than its header';
   const [low, high] = MAGIC[kind];
   const seed = readU32(bytes, FILE_HEADER_BYTES - 4);
@@ -108,7 +108,8 @@ export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): ReadFileHea
     return 'the magic bytes are wrong: the file is damaged or is not the expected kind of Torc file';
   if (crc32c(bytes, 0, FILE_HEADER_BYTES - 4) !== seed) return 'the checksum of the file header is wrong';
   const version = readU32(bytes, 8);
-  if (version < 1 || version > TYPED_FILE_VERSION) return `format version ${version} is not supported by this release`;
+  if (version < 1 || version > COLLECTIONS_FORMAT_VERSION)
+    return `format version ${version} is not supported by this release`;
   return {
     kind,
     number: readU32(bytes, 12),
@@ -122,7 +123,7 @@ export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): ReadFileHea
   };
 }
 
-export interface FrameFields {
+export interface FrameHeader {
   readonly type: number;
   readonly batch: number;
   readonly entries: number;
@@ -136,7 +137,7 @@ export function frameBytes(payloadBytes: number): number {
 }
 
 /** Offset within a frame at which checksum coverage starts, just after the checksum field. */
-export const FRAME_COVER = 4;
+export const CHECKSUM_START_OFFSET = 4;
 
 /**
  * Writes the header and padding of the frame at `start`, whose payload is already in place after `FRAME_HEADER_BYTES`.
@@ -145,9 +146,9 @@ export const FRAME_COVER = 4;
 export function sealFrame(
   bytes: Uint8Array,
   start: number,
-  fields: FrameFields,
+  fields: FrameHeader,
   seed: number,
-  cover: number = FRAME_COVER,
+  checksumStart: number = CHECKSUM_START_OFFSET,
 ): number {
   const payloadEnd = start + FRAME_HEADER_BYTES + fields.payloadBytes;
   const end = start + frameBytes(fields.payloadBytes);
@@ -157,7 +158,7 @@ export function sealFrame(
   writeU53(bytes, start + 16, fields.synced);
   writeU53(bytes, start + 24, fields.batch);
   writeU32(bytes, start + 12, fields.type | (headerCheck(bytes, start, seed) << 8));
-  writeU32(bytes, start, xxh32(bytes, start + cover, end, seed));
+  writeU32(bytes, start, xxh32(bytes, start + checksumStart, end, seed));
   return end;
 }
 
@@ -170,22 +171,22 @@ export function readFrame(
   start: number,
   end: number,
   seed: number,
-  cover: number = FRAME_COVER,
+  checksumStart: number = CHECKSUM_START_OFFSET,
   version: number = FILE_FORMAT_VERSION,
-): FrameFields | undefined {
+): FrameHeader | undefined {
   const room = end - start - FRAME_HEADER_BYTES;
   if (room < 0) return undefined;
   const payloadBytes = readU32(bytes, start + 4);
   if (payloadBytes > room || frameBytes(payloadBytes) - FRAME_HEADER_BYTES > room) return undefined;
   const word = readU32(bytes, start + 12);
   const type = word & 0xff;
-  if (type < FRAME_ENTRIES || type > FRAME_END) return undefined;
+  if (type < FRAME_TYPE_ENTRIES || type > FRAME_TYPE_END) return undefined;
   // Verify the header's own checksum before the checksum of the whole frame. When recovery searches for the next valid
   // frame, this avoids checksumming a payload whose length was read from garbage.
-  if (cover === FRAME_COVER && headerCheck(bytes, start, seed) !== word >>> 8) return undefined;
+  if (checksumStart === CHECKSUM_START_OFFSET && headerCheck(bytes, start, seed) !== word >>> 8) return undefined;
   const frameEnd = start + frameBytes(payloadBytes);
   const sum = version === 1 ? crc32c : xxh32;
-  if (sum(bytes, start + cover, frameEnd, seed) !== readU32(bytes, start)) return undefined;
+  if (sum(bytes, start + checksumStart, frameEnd, seed) !== readU32(bytes, start)) return undefined;
   return {
     type,
     batch: readU53(bytes, start + 24),

@@ -52,16 +52,16 @@ export class LogFile {
   /** The allocated length of the file. Zeros or stale contents may follow the frames. */
   #allocatedBytes = 0;
   readonly #olderBytes: number;
-  #isShortOfRoom = false;
-  #hasItsName = false;
+  #isLowOnSpace = false;
+  #isRenamed = false;
 
-  private constructor(ports: FilePorts, path: string, header: NewFileHeader, over: string | undefined) {
+  private constructor(ports: FilePorts, path: string, header: NewFileHeader, recycledPath: string | undefined) {
     this.#ports = ports;
     this.#continueShortWrites = !ports.probe.planted('short-write-not-continued');
     this.path = path;
     this.number = header.number;
     this.version = header.version ?? FILE_FORMAT_VERSION;
-    this.#file = begin(ports, path + TEMPORARY_SUFFIX, over);
+    this.#file = openSegmentFile(ports, path + TEMPORARY_SUFFIX, recycledPath);
     const olderBytes = this.#file.sizeBytes();
     this.#allocatedBytes = olderBytes;
     this.#olderBytes = olderBytes;
@@ -85,18 +85,18 @@ export class LogFile {
     ports: FilePorts,
     path: string,
     header: Omit<NewFileHeader, 'nonceLow' | 'nonceHigh'>,
-    over?: string,
+    recycledPath?: string,
   ): LogFile {
     // An earlier attempt that ran out of space may have left a partial file.
     if (ports.disk.list('').includes(path + TEMPORARY_SUFFIX)) ports.disk.remove(path + TEMPORARY_SUFFIX);
     const nonce = { nonceLow: ports.random.uint32(), nonceHigh: ports.random.uint32() };
-    return new LogFile(ports, path, { ...header, ...nonce }, over);
+    return new LogFile(ports, path, { ...header, ...nonce }, recycledPath);
   }
 
   /** Makes everything written so far durable under the file's final name. */
   publish(): void {
     this.#file.syncNow();
-    this.#giveName();
+    this.#rename();
     if (!this.#ports.probe.planted('directory-not-synced')) this.#ports.disk.syncDirectory('');
   }
 
@@ -104,14 +104,14 @@ export class LogFile {
    * Renames the segment file to its final name, and syncs the directory asynchronously. Call it only if the file has
    * been synced and none of its syncs has failed.
    */
-  async giveNameLater(): Promise<void> {
-    this.#giveName();
+  async renameLater(): Promise<void> {
+    this.#rename();
     if (!this.#ports.probe.planted('directory-not-synced')) await this.#ports.disk.syncDirectoryLater('');
   }
 
-  #giveName(): void {
-    if (!this.#hasItsName) this.#ports.disk.rename(this.path + TEMPORARY_SUFFIX, this.path);
-    this.#hasItsName = true;
+  #rename(): void {
+    if (!this.#isRenamed) this.#ports.disk.rename(this.path + TEMPORARY_SUFFIX, this.path);
+    this.#isRenamed = true;
   }
 
   get endBytes(): number {
@@ -119,8 +119,8 @@ export class LogFile {
   }
 
   /** Whether preallocation failed for lack of space, so that the next frames may not fit either. */
-  get isShortOfRoom(): boolean {
-    return this.#isShortOfRoom;
+  get isLowOnSpace(): boolean {
+    return this.#isLowOnSpace;
   }
 
   /**
@@ -143,8 +143,8 @@ export class LogFile {
    * Preallocates space for small frames by writing zeros, so that their syncs need not update the file length. On a
    * journaling file system that nearly halves the sync time. Running out of space here is not an error.
    */
-  extendAhead(nextBytes: number, aheadBytes: number, limitBytes: number, mode: AppendMode): void {
-    if (this.#isShortOfRoom || nextBytes > SMALL_FRAME_BYTES || this.#endBytes + nextBytes <= this.#allocatedBytes)
+  preallocate(nextBytes: number, aheadBytes: number, limitBytes: number, mode: AppendMode): void {
+    if (this.#isLowOnSpace || nextBytes > SMALL_FRAME_BYTES || this.#endBytes + nextBytes <= this.#allocatedBytes)
       return;
     const end = Math.min(this.#endBytes + aheadBytes, limitBytes);
     let at = this.#endBytes;
@@ -153,18 +153,18 @@ export class LogFile {
       this.#allocatedBytes = Math.max(this.#allocatedBytes, end);
     } catch (error) {
       if (!(error instanceof DiskError) || error.code !== 'full') throw error;
-      this.#isShortOfRoom = true;
-      this.cutBack();
+      this.#isLowOnSpace = true;
+      this.truncatePartial();
     }
   }
 
   /** Releases the preallocated space. */
   trim(): void {
-    if (this.#file.sizeBytes() > this.#endBytes) this.cutBack();
+    if (this.#file.sizeBytes() > this.#endBytes) this.truncatePartial();
   }
 
   /** Truncates the file to the end of the last successful `append`. */
-  cutBack(): void {
+  truncatePartial(): void {
     try {
       this.#file.truncate(this.#endBytes);
       this.#allocatedBytes = this.#endBytes;
@@ -172,7 +172,7 @@ export class LogFile {
       // Tolerate a "disk full" error, because some file systems need free space even to truncate. The next frame will
       // overwrite the bytes that could not be removed.
       if (!(error instanceof DiskError) || error.code !== 'full') throw error;
-      this.#spoilRest();
+      this.#erasePartialFrame();
     }
   }
 
@@ -180,7 +180,7 @@ export class LogFile {
    * Erases the header of a partly written frame. Otherwise the frame would pass its checksum if its unwritten part
    * happened to consist of zeros, like the preallocated space.
    */
-  #spoilRest(): void {
+  #erasePartialFrame(): void {
     try {
       this.#file.writeNow(ZEROS, 0, FRAME_HEADER_BYTES, this.#endBytes);
     } catch (error) {
@@ -207,16 +207,16 @@ export class LogFile {
  * new file is created instead if that file has been deleted, or if it has another hard link, such as a backup, that
  * reuse would overwrite.
  */
-function begin({ disk, probe }: FilePorts, path: string, over: string | undefined): DiskFile {
-  if (over === undefined) return disk.create(path);
+function openSegmentFile({ disk, probe }: FilePorts, path: string, recycledPath: string | undefined): DiskFile {
+  if (recycledPath === undefined) return disk.create(path);
   try {
-    disk.rename(over, path);
+    disk.rename(recycledPath, path);
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'missing') throw error;
     return disk.create(path);
   }
   const file = disk.open(path);
-  if (file.nameCount() > 1) {
+  if (file.linkCount() > 1) {
     file.close();
     disk.remove(path);
     return disk.create(path);

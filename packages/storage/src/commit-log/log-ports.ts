@@ -2,18 +2,18 @@
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { FilePorts } from './log-file.ts';
-import type { OlderSegments } from './older-segments.ts';
+import type { SegmentRecycler } from './segment-recycler.ts';
 
 export interface LogPorts extends FilePorts {
   readonly clock: Clock;
   /** Obsolete segment files that can be recycled. */
-  readonly olderSegments?: OlderSegments;
+  readonly olderSegments?: SegmentRecycler;
   /** Called when the disk is full, to release the space reserve. Returns whether a retry may succeed. */
   readonly makeRoom?: () => boolean;
 }
 
 /** The engine options that the log uses. */
-export interface LogSizes {
+export interface CommitLogOptions {
   readonly segmentBytes: number;
   readonly aheadBytes: number;
   /**
@@ -24,7 +24,7 @@ export interface LogSizes {
 }
 
 /** The commit log's current write position and state. */
-export interface LogEnd {
+export interface LogWritePosition {
   /**
    * The batch number that will be written in the next log frame. On disk, batches are numbered without gaps. In memory,
    * rejected batches use up numbers too, so the log's `openBatch` may be higher.
@@ -35,7 +35,7 @@ export interface LogEnd {
   /** End offset of the segment's last frame. */
   readonly endBytes: number;
   /** Whether preallocating space in the log segment failed because the disk is full. */
-  readonly isShortOfRoom: boolean;
+  readonly isLowOnSpace: boolean;
 }
 
 /**
@@ -54,10 +54,10 @@ export interface LogListener {
   stopped(error: Error): void;
 }
 
-export function stoppedBy(error: Error): Refusal {
+export function logFailedError(error: Error): Refusal {
   return new Refusal('stopped', `the commit log failed: ${error.message}`);
 }
 
-export function closedLog(): Refusal {
+export function logClosedError(): Refusal {
   return new Refusal('stopped', 'the commit log is closed');
 }

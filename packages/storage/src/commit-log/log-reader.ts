@@ -13,47 +13,47 @@ import {
   END_MARK_BYTES,
   FILE_HEADER_BYTES,
   FRAME_ALIGNMENT,
-  FRAME_CLOSED,
-  FRAME_COVER,
+  FRAME_TYPE_CLOSED,
+  CHECKSUM_START_OFFSET,
   FRAME_HEADER_BYTES,
   frameBytes,
   readFrame,
-  type ReadFileHeader,
+  type DecodedFileHeader,
   type FileKind,
-  type FrameFields,
+  type FrameHeader,
 } from './frame.ts';
 
 /** Holds a whole file in memory. A segment is at most 32 MiB plus one batch. Legacy checkpoints are read elsewhere. */
 export class LogReader {
   readonly path: string;
-  readonly header: ReadFileHeader;
+  readonly header: DecodedFileHeader;
   readonly bytes: Uint8Array;
-  readonly #cover: number;
+  readonly #checksumStart: number;
 
-  private constructor(path: string, bytes: Uint8Array, header: ReadFileHeader, cover: number) {
+  private constructor(path: string, bytes: Uint8Array, header: DecodedFileHeader, checksumStart: number) {
     this.path = path;
     this.bytes = bytes;
     this.header = header;
-    this.#cover = cover;
+    this.#checksumStart = checksumStart;
   }
 
   /**
    * Reads a whole file into memory. Throws a `DamageError` if the header is invalid. A crash cannot explain an invalid
    * header, because a file gets its final name only after its header is durable.
    */
-  static open(disk: Disk, path: string, kind: FileKind, cover: number = FRAME_COVER): LogReader {
-    const bytes = readWhole(disk, path);
+  static open(disk: Disk, path: string, kind: FileKind, checksumStart: number = CHECKSUM_START_OFFSET): LogReader {
+    const bytes = readWholeFile(disk, path);
     const header = decodeFileHeader(bytes, kind);
     if (typeof header === 'string') throw new DamageError(path, 0, header);
-    return new LogReader(path, bytes, header, cover);
+    return new LogReader(path, bytes, header, checksumStart);
   }
 
-  frameAt(offset: number, limit: number): FrameFields | undefined {
-    return readFrame(this.bytes, offset, limit, this.header.seed, this.#cover, this.header.version);
+  frameAt(offset: number, limit: number): FrameHeader | undefined {
+    return readFrame(this.bytes, offset, limit, this.header.seed, this.#checksumStart, this.header.version);
   }
 
   /** Passes the entries of a valid frame to `sink`, in order. */
-  deliver(offset: number, frame: FrameFields, sink: EntrySink): void {
+  deliver(offset: number, frame: FrameHeader, sink: EntrySink): void {
     const start = offset + FRAME_HEADER_BYTES;
     if (!readEntries(this.bytes, start, start + frame.payloadBytes, frame.entries, sink)) {
       throw new DamageError(this.path, offset, 'a frame has a valid checksum but malformed entries');
@@ -81,7 +81,7 @@ export class LogReader {
    * Finds the next valid frame after an invalid one, to continue a salvage or to distinguish damage from a torn tail.
    * Frames are aligned to 8 bytes, and batch numbers only increase.
    */
-  resync(offset: number, limit: number, aboveBatch: number): { offset: number; frame: FrameFields } | undefined {
+  resync(offset: number, limit: number, aboveBatch: number): { offset: number; frame: FrameHeader } | undefined {
     for (let at = offset + FRAME_ALIGNMENT; at + FRAME_HEADER_BYTES <= limit; at += FRAME_ALIGNMENT) {
       const frame = this.frameAt(at, limit);
       if (frame !== undefined && frame.batch >= aboveBatch && frame.synced <= at) return { offset: at, frame };
@@ -94,12 +94,12 @@ export class LogReader {
  * Returns the offset within a log frame of the first byte that the frame's checksum covers. To test the simulator, a
  * deliberate bug can be enabled that leaves the frame header out of the checksum.
  */
-export function coverOf(probe: Probe): number {
-  return probe.planted('checksum-over-body-only') ? FRAME_HEADER_BYTES : FRAME_COVER;
+export function checksumStartOf(probe: Probe): number {
+  return probe.planted('checksum-over-body-only') ? FRAME_HEADER_BYTES : CHECKSUM_START_OFFSET;
 }
 
 /** Reads only a file's header. Throws a `DamageError` if it is invalid, as `LogReader.open` does. */
-export function readFileHeader(disk: Disk, path: string, kind: FileKind): ReadFileHeader {
+export function readFileHeader(disk: Disk, path: string, kind: FileKind): DecodedFileHeader {
   const file = disk.open(path);
   try {
     const bytes = new Uint8Array(FILE_HEADER_BYTES);
@@ -112,7 +112,7 @@ export function readFileHeader(disk: Disk, path: string, kind: FileKind): ReadFi
 }
 
 /** The result of scanning a segment's frames. */
-export interface Walk {
+export interface FrameScanResult {
   /** End offset of the last valid frame. */
   readonly endBytes: number;
   /**
@@ -127,8 +127,8 @@ export interface Walk {
 export function walkFrames(
   reader: LogReader,
   limit: number,
-  visit: (offset: number, frame: FrameFields) => void,
-): Walk {
+  visit: (offset: number, frame: FrameHeader) => void,
+): FrameScanResult {
   let offset = FILE_HEADER_BYTES;
   let nextBatch = reader.header.firstBatch;
   let syncedBytes = FILE_HEADER_BYTES;
@@ -138,15 +138,15 @@ export function walkFrames(
     visit(offset, frame);
     // A clean shutdown ends the log with a closing frame. That frame does not use up its batch number: the first batch
     // after the restart has the same number.
-    if (frame.type !== FRAME_CLOSED) nextBatch += 1;
+    if (frame.type !== FRAME_TYPE_CLOSED) nextBatch += 1;
     syncedBytes = Math.max(syncedBytes, frame.synced);
     offset += frameBytes(frame.payloadBytes);
-    if (frame.type === FRAME_CLOSED) break;
+    if (frame.type === FRAME_TYPE_CLOSED) break;
   }
   return { endBytes: offset, syncedBytes, nextBatch };
 }
 
-export function readWhole(disk: Disk, path: string): Uint8Array {
+export function readWholeFile(disk: Disk, path: string): Uint8Array {
   const file = disk.open(path);
   const bytes = new Uint8Array(file.sizeBytes());
   const read = file.readNow(bytes, 0, bytes.length, 0);

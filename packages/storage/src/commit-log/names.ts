@@ -1,5 +1,5 @@
 /** File names in a data directory. Table names are in `../sstable/names.ts`. */
-import { numberedName, numbersAfter } from '../numbered-names.ts';
+import { numberedName, parseNumberedNames } from '../numbered-names.ts';
 
 export const TEMPORARY_SUFFIX = '.tmp';
 
@@ -21,13 +21,13 @@ export function manifestName(number: number): string {
 
 /** Returns the numbers of the log segments in a directory listing, in ascending order. */
 export function logNumbers(names: readonly string[]): number[] {
-  return numbersAfter(LOG, names);
+  return parseNumberedNames(LOG, names);
 }
 
 export function checkpointNumbers(names: readonly string[]): number[] {
-  return numbersAfter(CHECKPOINT, names);
+  return parseNumberedNames(CHECKPOINT, names);
 }
 
 export function manifestNumbers(names: readonly string[]): number[] {
-  return numbersAfter(MANIFEST, names);
+  return parseNumberedNames(MANIFEST, names);
 }

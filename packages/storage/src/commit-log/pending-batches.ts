@@ -5,7 +5,7 @@
  */
 
 /** Reports replication progress: the newest batch of this node's commit log that the replicas have committed. */
-export interface Agreed {
+export interface ReplicationProgress {
   /** Replication has committed all log batches up to and including this batch number. The number never decreases. */
   readonly agreedBatch: number;
 }
@@ -17,7 +17,7 @@ export class PendingBatches {
    */
   frozenBatch = 0;
   readonly #log: { pendingBatch(batchLow: number): number };
-  #agreed: Agreed | undefined;
+  #replication: ReplicationProgress | undefined;
 
   constructor(log: { pendingBatch(batchLow: number): number }) {
     this.#log = log;
@@ -27,13 +27,13 @@ export class PendingBatches {
    * From now on, a reply must wait until replication has committed the log batch that it depends on. `agreed` reports
    * the commit progress.
    */
-  waitFor(agreed: Agreed): void {
-    this.#agreed = agreed;
+  waitFor(agreed: ReplicationProgress): void {
+    this.#replication = agreed;
   }
 
   /** The newest log batch that replication has committed. Undefined if replies do not wait for replication. */
   get agreedBatch(): number | undefined {
-    return this.#agreed?.agreedBatch;
+    return this.#replication?.agreedBatch;
   }
 
   /**
@@ -41,8 +41,8 @@ export class PendingBatches {
    * `batchLow` is the low 32 bits of the number of the batch that wrote the record.
    */
   of(batchLow: number): number {
-    if (this.#agreed === undefined) return this.#log.pendingBatch(batchLow);
-    const { agreedBatch } = this.#agreed;
+    if (this.#replication === undefined) return this.#log.pendingBatch(batchLow);
+    const { agreedBatch } = this.#replication;
     const ahead = (batchLow - agreedBatch) | 0;
     return ahead > 0 ? agreedBatch + ahead : 0;
   }
@@ -52,7 +52,7 @@ export class PendingBatches {
    * wait is needed. For such a key, the batch that last wrote or deleted it is unknown. The reply therefore waits until
    * replication has committed `frozenBatch`, the newest batch that could have done so.
    */
-  get below(): number {
-    return this.#agreed !== undefined && this.frozenBatch > this.#agreed.agreedBatch ? this.frozenBatch : 0;
+  get forUnknownBatch(): number {
+    return this.#replication !== undefined && this.frozenBatch > this.#replication.agreedBatch ? this.frozenBatch : 0;
   }
 }

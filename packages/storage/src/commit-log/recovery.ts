@@ -9,20 +9,20 @@
  */
 import { readU32 } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import type { CleanEnd } from './clean-end.ts';
+import type { CleanShutdownMarker } from './clean-shutdown-marker.ts';
 import type { EntrySink } from './entry.ts';
 import {
   FILE_FORMAT_VERSION,
   FILE_HEADER_BYTES,
-  FRAME_CLOSED,
+  FRAME_TYPE_CLOSED,
   FRAME_HEADER_BYTES,
   frameBytes,
   sealFrame,
   type FileHeader,
-  type FrameFields,
+  type FrameHeader,
 } from './frame.ts';
 import { LogFile, type FilePorts } from './log-file.ts';
-import { coverOf, LogReader, readFileHeader, walkFrames, type Walk } from './log-reader.ts';
+import { checksumStartOf, LogReader, readFileHeader, walkFrames, type FrameScanResult } from './log-reader.ts';
 import { logName, logNumbers } from './names.ts';
 import type { DamagePolicy } from './salvage.ts';
 
@@ -41,7 +41,7 @@ export interface RecoveredLog {
   /** Number of unreadable bytes discarded from the end of the log. */
   readonly cutBytes: number;
   /** The position at which recovery truncated the log, or undefined if it discarded nothing. */
-  readonly cutAt: CutPlace | undefined;
+  readonly cutAt: TruncationPoint | undefined;
 }
 
 /**
@@ -49,20 +49,20 @@ export interface RecoveredLog {
  * acknowledged. However, damage to acknowledged data looks the same if it extends to the end of the log, so the
  * position is reported.
  */
-export interface CutPlace {
+export interface TruncationPoint {
   readonly path: string;
   readonly offset: number;
   /** The first batch that was discarded. */
   readonly firstBatch: number;
 }
 
-interface Place {
+interface LocatedFrame {
   readonly offset: number;
-  readonly frame: FrameFields;
+  readonly frame: FrameHeader;
 }
 
 /** Thrown by a sink of recovery, which then reports damage at the frame that holds the patch. */
-export class UnfitPatch extends Error {
+export class PatchMismatchError extends Error {
   constructor() {
     super('a patch does not apply to the record that precedes it in the log');
   }
@@ -76,12 +76,12 @@ export class LogRecovery {
   readonly #stopsSilently: boolean;
   /** Planted bug: treats a log that was truncated after a clean shutdown as the result of a crash. */
   readonly #forgetsEnd: boolean;
-  readonly #cover: number;
+  readonly #checksumStart: number;
   #batches = 0;
   #batchBytes = 0;
   #segments = 0;
   #version = FILE_FORMAT_VERSION;
-  #cutAt: CutPlace | undefined;
+  #cutAt: TruncationPoint | undefined;
 
   constructor(ports: FilePorts, policy: DamagePolicy, sink: EntrySink) {
     this.#ports = ports;
@@ -89,7 +89,7 @@ export class LogRecovery {
     this.#sink = sink;
     this.#stopsSilently = ports.probe.planted('replay-stops-at-bad-frame');
     this.#forgetsEnd = ports.probe.planted('clean-end-forgotten');
-    this.#cover = coverOf(ports.probe);
+    this.#checksumStart = checksumStartOf(ports.probe);
   }
 
   /**
@@ -98,7 +98,7 @@ export class LogRecovery {
    * `cleanEnd` is where the log ended at the last clean shutdown. The new segment gets the format `version`, unless a
    * replayed segment has a higher one.
    */
-  run(firstSegment: number, cleanEnd?: CleanEnd, version: number = FILE_FORMAT_VERSION): RecoveredLog {
+  run(firstSegment: number, cleanEnd?: CleanShutdownMarker, version: number = FILE_FORMAT_VERSION): RecoveredLog {
     this.#version = version;
     const numbers = logNumbers(this.#ports.disk.list('')).filter((number) => number >= firstSegment);
     const last = numbers.at(-1) ?? 0;
@@ -106,7 +106,7 @@ export class LogRecovery {
     // created a later segment, which makes `cleanEnd` outdated. In that case ignore it. The later segment's header
     // records the valid length of the segment before it.
     const end = cleanEnd === undefined || last > cleanEnd.segment || this.#forgetsEnd ? undefined : cleanEnd;
-    if (numbers.length === 0 && firstSegment === 0 && end === undefined) return this.#begin(1, 0, 1, []);
+    if (numbers.length === 0 && firstSegment === 0 && end === undefined) return this.#createSegment(1, 0, 1, []);
     const mustReach = Math.max(firstSegment, end?.segment ?? 0, 1);
     this.#requireChain(numbers, Math.max(firstSegment, 1), mustReach);
     this.#segments = numbers.length;
@@ -115,17 +115,17 @@ export class LogRecovery {
     for (const [at, header] of headers.entries()) {
       const following = headers[at + 1];
       // Only one segment is held in memory at a time.
-      const reader = LogReader.open(this.#ports.disk, logName(header.number), 'log', this.#cover);
+      const reader = LogReader.open(this.#ports.disk, logName(header.number), 'log', this.#checksumStart);
       this.#requireBatch(reader, nextBatch);
       if (following === undefined && last >= mustReach) {
-        return this.#last(reader, last + 1, header.number === end?.segment ? end : undefined);
+        return this.#replayLast(reader, last + 1, header.number === end?.segment ? end : undefined);
       }
       // A segment's valid length is stored in the header of the next segment. In salvage mode that segment may be
       // missing, and the length is then unknown.
       const follows = following?.number === header.number + 1;
-      nextBatch = this.#earlier(reader, follows ? following.previousBytes : undefined);
+      nextBatch = this.#replayEarlier(reader, follows ? following.previousBytes : undefined);
     }
-    return this.#begin(Math.max(last, mustReach) + 1, 0, nextBatch, []);
+    return this.#createSegment(Math.max(last, mustReach) + 1, 0, nextBatch, []);
   }
 
   /** Checks that the segment numbers are consecutive from `first` and reach at least `last`. */
@@ -140,7 +140,7 @@ export class LogRecovery {
 
   #missing(number: number): void {
     const detail = 'the segment is missing';
-    this.#policy.meet(new DamageError(logName(number), 0, detail), { detail });
+    this.#policy.handle(new DamageError(logName(number), 0, detail), { detail });
   }
 
   /** Reads the segments' headers. A salvage skips segments whose header is invalid. */
@@ -155,7 +155,7 @@ export class LogRecovery {
         this.#version = Math.max(this.#version, header.version);
       } catch (error) {
         if (!(error instanceof DamageError)) throw error;
-        this.#policy.meet(error, { fromBytes: 0, toBytes: FILE_HEADER_BYTES });
+        this.#policy.handle(error, { fromBytes: 0, toBytes: FILE_HEADER_BYTES });
       }
     }
     return headers;
@@ -166,14 +166,14 @@ export class LogRecovery {
     if (firstBatch === nextBatch || this.#stopsSilently) return;
     const detail = `the segment begins with batch ${firstBatch}, but batch ${nextBatch} was expected`;
     const gap = { firstBatch: nextBatch, lastBatch: firstBatch - 1, detail };
-    this.#policy.meet(new DamageError(reader.path, 0, detail), gap);
+    this.#policy.handle(new DamageError(reader.path, 0, detail), gap);
   }
 
   /**
    * Replays a segment other than the last, and returns the next batch number. The segment must consist of valid frames
    * up to offset `previousBytes`. If that offset is unknown, only preallocated zeros may follow the valid frames.
    */
-  #earlier(reader: LogReader, previousBytes: number | undefined): number {
+  #replayEarlier(reader: LogReader, previousBytes: number | undefined): number {
     const limit = previousBytes ?? reader.bytes.length;
     const walk = this.#walk(reader, Math.min(limit, reader.bytes.length));
     const end = previousBytes ?? reader.contentEnd(walk.endBytes, limit);
@@ -185,10 +185,10 @@ export class LogRecovery {
     return this.#skipDamage(reader, walk, limit, detail);
   }
 
-  #last(reader: LogReader, freshNumber: number, end: CleanEnd | undefined): RecoveredLog {
-    const places: Place[] = [];
+  #replayLast(reader: LogReader, freshNumber: number, end: CleanShutdownMarker | undefined): RecoveredLog {
+    const places: LocatedFrame[] = [];
     let walk = this.#walk(reader, reader.bytes.length, places);
-    const detail = this.#damageBehind(reader, walk, end);
+    const detail = this.#damageAtEnd(reader, walk, end);
     const limit = detail === undefined ? reader.bytes.length : Math.max(reader.bytes.length, end?.endBytes ?? 0);
     if (detail !== undefined) {
       const nextBatch = this.#skipDamage(reader, walk, limit, detail, end);
@@ -198,7 +198,7 @@ export class LogRecovery {
       walk = { endBytes: limit, syncedBytes: limit, nextBatch };
     }
     const keepBytes = this.#ports.probe.planted('tail-not-rewritten') ? walk.endBytes : walk.syncedBytes;
-    const tail = places.filter((place) => place.offset >= keepBytes && place.frame.type !== FRAME_CLOSED);
+    const tail = places.filter((place) => place.offset >= keepBytes && place.frame.type !== FRAME_TYPE_CLOSED);
     const firstBatch = tail[0]?.frame.batch ?? walk.nextBatch;
     if (tail.length > 0) this.#ports.probe.reached('tail-rewritten');
     // Any data after the frames, other than preallocated zeros or stale contents, is a torn tail.
@@ -207,16 +207,16 @@ export class LogRecovery {
       this.#ports.probe.reached('torn-tail-cut');
       this.#cutAt = { path: reader.path, offset: walk.endBytes, firstBatch: walk.nextBatch };
     }
-    return this.#begin(freshNumber, keepBytes, firstBatch, tail, reader, walk.nextBatch, cutBytes);
+    return this.#createSegment(freshNumber, keepBytes, firstBatch, tail, reader, walk.nextBatch, cutBytes);
   }
 
   /**
    * Returns the damage at the offset where the frame scan (`walk`) stopped. Returns undefined if the segment ends there
    * cleanly or with a torn write.
    */
-  #damageBehind(reader: LogReader, walk: Walk, end: CleanEnd | undefined): string | undefined {
+  #damageAtEnd(reader: LogReader, walk: FrameScanResult, end: CleanShutdownMarker | undefined): string | undefined {
     if (this.#ports.probe.planted('damage-cut-as-tail')) return undefined;
-    const witness = this.#witness(reader, walk, reader.bytes.length);
+    const witness = this.#findSyncProof(reader, walk, reader.bytes.length);
     if (witness !== undefined)
       return `invalid frame in synced data (a later frame at byte ${witness.offset} records the sync): the log was damaged after it was written to disk`;
     if (end === undefined || endsAt(reader, walk, end)) return undefined;
@@ -228,7 +228,7 @@ export class LogRecovery {
    * file had already been synced beyond that offset, if there is one. Such a frame proves that the invalid data at the
    * offset is corruption and not a torn write.
    */
-  #witness(reader: LogReader, walk: Walk, limit: number): Place | undefined {
+  #findSyncProof(reader: LogReader, walk: FrameScanResult, limit: number): LocatedFrame | undefined {
     if (walk.endBytes >= limit) return undefined;
     let from = walk.endBytes - 8;
     for (;;) {
@@ -242,7 +242,13 @@ export class LogRecovery {
    * Handles damage in a segment. Normally it throws; in salvage mode it replays every valid frame after the damage.
    * Returns the next batch number.
    */
-  #skipDamage(reader: LogReader, walk: Walk, limit: number, detail: string, cleanEnd?: CleanEnd): number {
+  #skipDamage(
+    reader: LogReader,
+    walk: FrameScanResult,
+    limit: number,
+    detail: string,
+    cleanEnd?: CleanShutdownMarker,
+  ): number {
     let { endBytes, nextBatch } = walk;
     const damage = new DamageError(reader.path, endBytes, detail);
     const end = Math.min(limit, reader.bytes.length);
@@ -252,41 +258,41 @@ export class LogRecovery {
       if (next === undefined || next.offset > endBytes || next.frame.batch !== nextBatch) {
         const upTo = next?.frame.batch ?? cleanEnd?.nextBatch;
         const lastBatch = upTo === undefined ? {} : { lastBatch: upTo - 1 };
-        this.#policy.meet(damage, { fromBytes: endBytes, toBytes, firstBatch: nextBatch, ...lastBatch, detail });
+        this.#policy.handle(damage, { fromBytes: endBytes, toBytes, firstBatch: nextBatch, ...lastBatch, detail });
       }
       if (next === undefined) return nextBatch;
       this.#deliver(reader, next.offset, next.frame);
       endBytes = next.offset + frameBytes(next.frame.payloadBytes);
-      nextBatch = next.frame.batch + (next.frame.type === FRAME_CLOSED ? 0 : 1);
+      nextBatch = next.frame.batch + (next.frame.type === FRAME_TYPE_CLOSED ? 0 : 1);
       if (endBytes >= limit) return nextBatch;
     }
   }
 
-  #walk(reader: LogReader, limit: number, places: Place[] = []): Walk {
+  #walk(reader: LogReader, limit: number, places: LocatedFrame[] = []): FrameScanResult {
     return walkFrames(reader, limit, (offset, frame) => {
       places.push({ offset, frame });
       this.#deliver(reader, offset, frame);
     });
   }
 
-  #deliver(reader: LogReader, offset: number, frame: FrameFields): void {
-    if (frame.type === FRAME_CLOSED) return;
+  #deliver(reader: LogReader, offset: number, frame: FrameHeader): void {
+    if (frame.type === FRAME_TYPE_CLOSED) return;
     this.#sink.batch?.(frame.batch);
     try {
       reader.deliver(offset, frame, this.#sink);
     } catch (error) {
-      if (!(error instanceof UnfitPatch)) throw error;
+      if (!(error instanceof PatchMismatchError)) throw error;
       throw new DamageError(reader.path, offset, error.message);
     }
     this.#batches += 1;
     this.#batchBytes += frameBytes(frame.payloadBytes);
   }
 
-  #begin(
+  #createSegment(
     number: number,
     previousBytes: number,
     firstBatch: number,
-    tail: readonly Place[],
+    tail: readonly LocatedFrame[],
     reader?: LogReader,
     nextBatch = firstBatch,
     cutBytes = 0,
@@ -295,7 +301,7 @@ export class LogRecovery {
     const file = LogFile.create(this.#ports, logName(number), header);
     for (const { offset, frame } of tail) {
       const bytes = (reader as LogReader).bytes.slice(offset, offset + frameBytes(frame.payloadBytes));
-      sealFrame(bytes, 0, { ...frame, synced: FILE_HEADER_BYTES }, file.seed, this.#cover);
+      sealFrame(bytes, 0, { ...frame, synced: FILE_HEADER_BYTES }, file.seed, this.#checksumStart);
       file.append(bytes, 0, bytes.length);
     }
     file.publish();
@@ -305,6 +311,6 @@ export class LogRecovery {
 }
 
 /** Whether the valid frames end with the closing frame that `end` describes. */
-function endsAt({ bytes }: LogReader, { endBytes }: Walk, end: CleanEnd): boolean {
+function endsAt({ bytes }: LogReader, { endBytes }: FrameScanResult, end: CleanShutdownMarker): boolean {
   return endBytes === end.endBytes && readU32(bytes, endBytes - FRAME_HEADER_BYTES) === end.checksum;
 }

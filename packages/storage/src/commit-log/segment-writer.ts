@@ -5,28 +5,28 @@
  */
 import { readU32 } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
-import { runAside } from '../run-aside.ts';
+import { runInBackground } from '../background-errors.ts';
 import type { AppendMode } from '@torc/base/ports/disk';
 import type { BatchBuffer } from './batch-buffer.ts';
-import type { CleanEnd } from './clean-end.ts';
+import type { CleanShutdownMarker } from './clean-shutdown-marker.ts';
 import {
   END_MARK_BYTES,
   FILE_HEADER_BYTES,
-  FRAME_CLOSED,
-  FRAME_ENTRIES,
+  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
   frameBytes,
-  type FrameFields,
+  type FrameHeader,
   sealFrame,
 } from './frame.ts';
 import type { LogFile } from './log-file.ts';
-import { coverOf } from './log-reader.ts';
-import type { LogPorts, LogSizes } from './log-ports.ts';
-import { LogRoll, mayTryAgain } from './log-roll.ts';
+import { checksumStartOf } from './log-reader.ts';
+import type { LogPorts, CommitLogOptions } from './log-ports.ts';
+import { LogRollover, freeSpaceForRetry } from './log-rollover.ts';
 
 export interface SegmentHooks {
   /** Called during a rollover to a new log segment, once all data in the old segment is durable. */
-  ended(): void;
+  oldSynced(): void;
   /** Called when a rollover to a new log segment has finished, and that segment accepts writes. */
   rolled(): void;
   /** Called when the disk is too full to create the next log segment. The rollover to that segment remains pending. */
@@ -37,9 +37,9 @@ export interface SegmentHooks {
 
 export class SegmentWriter {
   readonly #ports: LogPorts;
-  readonly #sizes: LogSizes;
+  readonly #sizes: CommitLogOptions;
   readonly #hooks: SegmentHooks;
-  readonly #cover: number;
+  readonly #checksumStart: number;
   #file: LogFile;
   /**
    * The batch number to write in the next log frame. These numbers have no gaps on disk, so a rejected batch does not
@@ -49,15 +49,15 @@ export class SegmentWriter {
   /** The offset up to which the segment is known to be durable. */
   #syncedBytes: number;
   #writtenBytes = 0;
-  #roll: LogRoll | undefined;
+  #roll: LogRollover | undefined;
   /** Whether a rollover is pending because there was no space for the new segment. */
-  #owesRoll = false;
+  #needsRollover = false;
   /** The format version that the segment of the next batch must have. */
   #version: number;
   #abandoned = false;
   #settled: Promise<void> = Promise.resolve();
 
-  constructor(ports: LogPorts, sizes: LogSizes, file: LogFile, nextFrame: number, hooks: SegmentHooks) {
+  constructor(ports: LogPorts, sizes: CommitLogOptions, file: LogFile, nextFrame: number, hooks: SegmentHooks) {
     this.#ports = ports;
     this.#sizes = sizes;
     this.#file = file;
@@ -65,7 +65,7 @@ export class SegmentWriter {
     this.nextFrame = nextFrame;
     this.#syncedBytes = file.endBytes;
     this.#hooks = hooks;
-    this.#cover = coverOf(ports.probe);
+    this.#checksumStart = checksumStartOf(ports.probe);
   }
 
   /** The number of the active segment, or of the old one during a rollover. */
@@ -79,8 +79,8 @@ export class SegmentWriter {
   }
 
   /** Whether preallocation failed for lack of space. */
-  get isShortOfRoom(): boolean {
-    return this.#file.isShortOfRoom;
+  get isLowOnSpace(): boolean {
+    return this.#file.isLowOnSpace;
   }
 
   /** Bytes of frames written since the log was opened. */
@@ -93,7 +93,7 @@ export class SegmentWriter {
   }
 
   /** Whether the segment has reached its target size. */
-  get isLong(): boolean {
+  get hasTargetSize(): boolean {
     return this.#file.endBytes >= this.#sizes.segmentBytes;
   }
 
@@ -102,8 +102,8 @@ export class SegmentWriter {
   }
 
   /** Whether the next batch must wait for a new segment, which could not be created earlier or has a higher version. */
-  get owesRoll(): boolean {
-    return this.#owesRoll || (this.#file.version < this.#version && this.mayWrite);
+  get needsRollover(): boolean {
+    return this.#needsRollover || (this.#file.version < this.#version && this.mayWrite);
   }
 
   raiseVersion(version: number): void {
@@ -111,7 +111,7 @@ export class SegmentWriter {
   }
 
   get mayWrite(): boolean {
-    return this.#roll === undefined && !this.#owesRoll && !this.#abandoned;
+    return this.#roll === undefined && !this.#needsRollover && !this.#abandoned;
   }
 
   /**
@@ -120,21 +120,27 @@ export class SegmentWriter {
    */
   write(batch: BatchBuffer, mode: AppendMode): void {
     const bytes = frameBytes(batch.payloadBytes);
-    this.#file.extendAhead(bytes, this.#sizes.aheadBytes, this.#sizes.segmentBytes, mode);
+    this.#file.preallocate(bytes, this.#sizes.aheadBytes, this.#sizes.segmentBytes, mode);
     const { entries, payloadBytes } = batch;
-    const fields = { type: FRAME_ENTRIES, entries, payloadBytes, synced: this.#syncedBytes, batch: this.nextFrame };
+    const fields = {
+      type: FRAME_TYPE_ENTRIES,
+      entries,
+      payloadBytes,
+      synced: this.#syncedBytes,
+      batch: this.nextFrame,
+    };
     try {
       this.#append(batch.bytes, fields, mode);
     } catch (error) {
-      if (!mayTryAgain(error, this.#ports)) throw error;
+      if (!freeSpaceForRetry(error, this.#ports)) throw error;
       this.#append(batch.bytes, fields, mode);
     }
     this.nextFrame += 1;
   }
 
   /** Removes the partial frame of a failed `write`. */
-  cutBack(): void {
-    this.#file.cutBack();
+  truncatePartial(): void {
+    this.#file.truncatePartial();
   }
 
   /**
@@ -166,7 +172,7 @@ export class SegmentWriter {
   /** Starts an asynchronous rollover. */
   roll(): void {
     this.#settled = this.#begin().later();
-    void runAside(this.#ports.clock, this.#settled);
+    void runInBackground(this.#ports.clock, this.#settled);
   }
 
   /** Rolls over synchronously. Returns whether the log is writable afterwards. */
@@ -176,23 +182,23 @@ export class SegmentWriter {
   }
 
   /** Synchronously completes a running or pending rollover. Returns whether the log is writable afterwards. */
-  endRollNow(): boolean {
+  finishRollNow(): boolean {
     if (this.#roll !== undefined) {
       this.#roll.now();
       if (!this.mayWrite) return false;
     }
-    return this.owesRoll ? this.rollNow() : this.mayWrite;
+    return this.needsRollover ? this.rollNow() : this.mayWrite;
   }
 
-  #begin(): LogRoll {
+  #begin(): LogRollover {
     const old = this.#file;
-    this.#owesRoll = false;
-    this.#roll = new LogRoll(this.#ports, old, this.nextFrame, this.#version, {
+    this.#needsRollover = false;
+    this.#roll = new LogRollover(this.#ports, old, this.nextFrame, this.#version, {
       oldSynced: () => {
         this.#syncedBytes = old.endBytes;
-        this.#hooks.ended();
+        this.#hooks.oldSynced();
       },
-      landed: (next) => {
+      completed: (next) => {
         this.#roll = undefined;
         this.#file = next;
         this.#syncedBytes = next.endBytes;
@@ -200,7 +206,7 @@ export class SegmentWriter {
       },
       full: (error) => {
         this.#roll = undefined;
-        this.#owesRoll = true;
+        this.#needsRollover = true;
         this.#hooks.full(error);
       },
       failed: (error) => this.#hooks.failed(error),
@@ -221,7 +227,7 @@ export class SegmentWriter {
   }
 
   /** Closes the file. If `isClean`, first writes the closing frame and returns its position. */
-  close(isClean: boolean): CleanEnd | undefined {
+  close(isClean: boolean): CleanShutdownMarker | undefined {
     const end = isClean ? this.#markClosed() : undefined;
     this.#file.close();
     return end;
@@ -231,12 +237,12 @@ export class SegmentWriter {
    * Writes and syncs the frame that marks a clean shutdown, and returns that frame's position. Returns undefined on
    * failure. The frame holds no data, so none is lost.
    */
-  #markClosed(): CleanEnd | undefined {
+  #markClosed(): CleanShutdownMarker | undefined {
     if (!this.mayWrite) return undefined;
-    let end: CleanEnd | undefined;
+    let end: CleanShutdownMarker | undefined;
     try {
       const fields = {
-        type: FRAME_CLOSED,
+        type: FRAME_TYPE_CLOSED,
         entries: 0,
         payloadBytes: 0,
         synced: this.#file.endBytes,
@@ -261,8 +267,8 @@ export class SegmentWriter {
     }
   }
 
-  #append(bytes: Uint8Array, fields: FrameFields, mode?: AppendMode): void {
-    const end = sealFrame(bytes, 0, fields, this.#file.seed, this.#cover);
+  #append(bytes: Uint8Array, fields: FrameHeader, mode?: AppendMode): void {
+    const end = sealFrame(bytes, 0, fields, this.#file.seed, this.#checksumStart);
     bytes.fill(0, end, end + END_MARK_BYTES);
     this.#file.append(bytes, 0, end, mode);
     this.#writtenBytes += end;

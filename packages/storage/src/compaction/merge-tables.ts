@@ -2,15 +2,15 @@
  * The inner loop of a compaction, which copies entries from a merge cursor to an output. It runs in small steps, so
  * that the caller can pace it and load missing blocks.
  *
- * When the output is the bottom run, tombstones and expired values are dropped according to the `ForgetRule`. A record
+ * When the output is the bottom run, tombstones and expired values are dropped according to the `PurgeRule`. A record
  * that a newer table replaces may be omitted from any run. All other entries are copied unchanged.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/single';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
 import { AT_END, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { type ForgetRule, isForgettable } from './forget-rule.ts';
+import { type PurgeRule, isPurgeable } from './purge-rule.ts';
 
 export interface MergeOutput {
   /**
@@ -27,7 +27,7 @@ export interface MergeOutput {
   ): void;
 }
 
-export interface MergeRule extends ForgetRule {
+export interface MergeRule extends PurgeRule {
   /**
    * Whether the merge's input tables contain the oldest data in their key range, so that no other table has older
    * records of those keys.
@@ -59,13 +59,13 @@ export class TableMerge {
    */
   bytesIn = 0;
   bytesOut = 0;
-  /** Number of tombstones and expired values that the merge dropped, as allowed by its `ForgetRule`. */
-  forgotten = 0;
+  /** Number of tombstones and expired values that the merge dropped, as allowed by its `PurgeRule`. */
+  purged = 0;
   /**
    * The keys of the expired values that the merge dropped. The per-database key counts include expired values, and must
    * be reduced for these keys. Dropped tombstones are not listed, because they are not counted.
    */
-  readonly forgottenValues: Uint8Array[] = [];
+  readonly purgedKeys: Uint8Array[] = [];
   readonly #input: Cursor;
   readonly #output: MergeOutput;
   readonly #rule: MergeRule;
@@ -110,8 +110,8 @@ export class TableMerge {
     this.bytesIn += length;
     if (this.#newer?.covers(keyBytes, keyStart, keyEnd) === true) return;
     const { atBottom } = this.#rule;
-    if (atBottom && isForgettable(recordBytes, recordStart, recordEnd, this.#rule)) {
-      this.#forget();
+    if (atBottom && isPurgeable(recordBytes, recordStart, recordEnd, this.#rule)) {
+      this.#purge();
       return;
     }
     this.#output.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
@@ -119,12 +119,12 @@ export class TableMerge {
     this.bytesOut += length;
   }
 
-  #forget(): void {
-    this.forgotten += 1;
+  #purge(): void {
+    this.purged += 1;
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = this.#input;
     if (winnerIsTombstone(recordBytes, recordStart)) return;
     if (keyEnd - keyStart < KEY_PREFIX_BYTES) throw new DamageError('a stored key', keyStart, 'it is too short');
-    this.forgottenValues.push(keyBytes.slice(keyStart, keyEnd));
+    this.purgedKeys.push(keyBytes.slice(keyStart, keyEnd));
   }
 }
 

@@ -17,16 +17,16 @@
  *
  * Invariant: the input runs of a step are adjacent in age, so every other run is newer or older than the whole output.
  */
-import { WINNER_BYTES } from '@torc/base/record/codec';
+import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { coversAll, meets } from '../version/key-ranges.ts';
-import { sumOf, type LiveTable, type Run } from '../version/version.ts';
-import { rawBytes } from './replaced.ts';
-import { planCovered } from './covered.ts';
-import { nextSlice } from './slice.ts';
-import { bytesOutsideHoles, bytesWithin } from './spread.ts';
-import { requestedBottomTables, requestedRuns, type SweepRequest } from './sweep-request.ts';
+import { coversKeys, overlapsKeys } from '../version/key-ranges.ts';
+import { sumTableMeta, type LiveTable, type SortedRun } from '../version/version.ts';
+import { uncompressedBytes } from './overwritten-bytes.ts';
+import { planTableShrink } from './table-shrink.ts';
+import { nextCompactionSlice } from './slice.ts';
+import { estimateLiveBytes, estimateRangeBytes } from './range-size.ts';
+import { requestedBottomTables, requestedRuns, type FullCompactionRequest } from './full-compaction-request.ts';
 
 export interface PlanOptions {
   readonly tierRuns: number;
@@ -39,7 +39,7 @@ export interface PlanOptions {
   /** Approximate input size of one compaction step into the bottom level. */
   readonly stepBytes: number;
   /** Whether the disk is full. If so, compactions that free space should run immediately. */
-  readonly wantsRoom: boolean;
+  readonly isDiskFull: boolean;
   /**
    * Whether more key ranges are about to be dropped. If so, the planner postpones reclaiming the space of the ranges
    * dropped so far, to avoid rewriting the same tables again.
@@ -64,7 +64,7 @@ export interface PlanOptions {
   readonly tried: ReadonlySet<number>;
   /** Numbers of the tables that hold too little overwritten data to be worth rewriting (`table-shrink.ts`). */
   readonly lean: ReadonlySet<number>;
-  readonly requested: SweepRequest;
+  readonly requested: FullCompactionRequest;
   /** Minimum total size of tombstones that triggers a full compaction while there is no bottom level yet. */
   readonly minReclaimBytes: number;
 }
@@ -72,12 +72,12 @@ export interface PlanOptions {
 export interface CompactionPlan {
   readonly why: 'tier' | 'bottom' | 'expired' | 'hollow' | 'covered';
   /** The sorted runs to merge, newest first. */
-  readonly inputs: readonly Run[];
+  readonly inputs: readonly SortedRun[];
   /**
    * Sorted runs that are newer than the inputs, newest first. The compaction does not rewrite them. It only looks up
    * keys in them, to omit overwritten records from its output.
    */
-  readonly newer?: readonly Run[];
+  readonly newer?: readonly SortedRun[];
   readonly range: KeyRange;
   readonly atBottom: boolean;
   readonly outputRank: number;
@@ -117,50 +117,55 @@ const SPARE_SHARE = 1 / 8;
  * cluster grows from 3 to 4 nodes, each node drops a quarter of its data. The threshold is below a quarter so that this
  * space is reclaimed.
  */
-const HOLLOW_SHARE = 1 / 6;
+const MIN_DROPPED_SHARE = 1 / 6;
 
-export function planCompaction(runs: readonly Run[], options: PlanOptions): CompactionPlan | undefined {
+export function planCompaction(runs: readonly SortedRun[], options: PlanOptions): CompactionPlan | undefined {
   const bottom = runs.find(({ rank }) => rank === 0);
   const upper = runs.filter(({ rank }) => rank !== 0);
-  let sweep = sweepSet(upper, bottom, options);
-  const isSound = (run: Run): boolean => run.tables.every(({ placed }) => placed.damaged.length === 0);
-  const isTight = bytesWithin(sweep, { from: NO_KEY }) * options.liveShare > options.roomBytes;
+  let fullRuns = fullCompactionRuns(upper, bottom, options);
+  const isUndamaged = (run: SortedRun): boolean => run.tables.every(({ placed }) => placed.damaged.length === 0);
+  const isTight = estimateRangeBytes(fullRuns, { from: NO_KEY }) * options.liveShare > options.roomBytes;
   // If a full compaction would not fit on the disk, first free space by rewriting single tables without their
   // overwritten records. A full compaction that cannot finish would use up space instead of freeing it.
   // The same rewrites free the sound tables while a damaged one blocks the full compaction.
-  const isBlocked = sweep.length > 0 && !(sweep.every(isSound) && (bottom === undefined || isSound(bottom)));
-  const lean = isBlocked ? leanUnlessRequested(runs, options) : options.lean;
-  const covered = isTight || isBlocked ? planCovered(runs, { ...options, lean }) : undefined;
+  const isBlocked =
+    fullRuns.length > 0 && !(fullRuns.every(isUndamaged) && (bottom === undefined || isUndamaged(bottom)));
+  const lean = isBlocked ? lowGarbageUnlessRequested(runs, options) : options.lean;
+  const covered = isTight || isBlocked ? planTableShrink(runs, { ...options, lean }) : undefined;
   if (covered !== undefined) return covered;
-  if (sweep.length > 0) {
-    const step = isBlocked ? undefined : planStep(sweep, bottom, options);
+  if (fullRuns.length > 0) {
+    const step = isBlocked ? undefined : planStep(fullRuns, bottom, options);
     if (step !== undefined) return step;
     // The full compaction cannot run, but size-tiered merges can still reduce the number of sorted runs.
-    sweep = [];
+    fullRuns = [];
   }
-  if (sweep.length === 0 && mayWait(runs, upper, options)) return planAlone(bottom, options);
-  const others = upper.filter((run) => !sweep.includes(run));
+  if (fullRuns.length === 0 && mayWait(runs, upper, options)) return planSingleTable(bottom, options);
+  const others = upper.filter((run) => !fullRuns.includes(run));
   // On a full disk, limit size-tiered merges to a small fraction of the free space. Some merges must still run, because
   // deletes may cause a tiny sorted run of tombstones to be flushed every second. The small fraction is enough to keep
   // those runs from piling up.
-  const roomBytes = options.wantsRoom ? options.roomBytes * SPARE_SHARE : options.roomBytes;
-  return planTier(others, { ...options, roomBytes }, isSound) ?? planAlone(bottom, options);
+  const roomBytes = options.isDiskFull ? options.roomBytes * SPARE_SHARE : options.roomBytes;
+  return planTier(others, { ...options, roomBytes }, isUndamaged) ?? planSingleTable(bottom, options);
 }
 
 /** An operator's request rewrites each table that existed then, however little garbage it seems to have. */
-function leanUnlessRequested(runs: readonly Run[], { lean, requested }: PlanOptions): ReadonlySet<number> {
+function lowGarbageUnlessRequested(runs: readonly SortedRun[], { lean, requested }: PlanOptions): ReadonlySet<number> {
   if (requested.rewritesBelow === 0) return lean;
   const numbers = runs.flatMap(({ tables }) => tables.map(({ placed }) => placed.meta.number));
   return new Set(numbers.filter((number) => number >= requested.rewritesBelow));
 }
 
 /** Returns the upper sorted runs to merge into the bottom run, or none if no full compaction is due or in progress. */
-function sweepSet(upper: readonly Run[], bottom: Run | undefined, options: PlanOptions): readonly Run[] {
+function fullCompactionRuns(
+  upper: readonly SortedRun[],
+  bottom: SortedRun | undefined,
+  options: PlanOptions,
+): readonly SortedRun[] {
   if (upper.length === 0) return [];
   const tombstones = sum(upper, (meta) => meta.tombstones);
   // On a full disk, start a full compaction only if there are tombstones or enough overwritten data for it to free
   // space.
-  if (options.wantsRoom) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
+  if (options.isDiskFull) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
   const requested = requestedRuns(upper, options.requested);
   // Detect a full compaction that has begun but not finished. Each step of a full compaction merges one key range, and
   // adds that range to the `holes` field of its input tables. So find the newest sorted run that has a table with
@@ -179,28 +184,30 @@ function sweepSet(upper: readonly Run[], bottom: Run | undefined, options: PlanO
   ) {
     return upper;
   }
-  return goneBytes(upper, options) >= options.upperShare * sum([bottom], rawBytes) ? upper : [];
+  return reclaimableBytes(upper, options) >= options.upperShare * sum([bottom], uncompressedBytes) ? upper : [];
 }
 
 /** Whether tombstones that are old enough to be dropped make up a large fraction of the sorted runs. */
-function hasDroppableTombstones(upper: readonly Run[], options: PlanOptions): boolean {
+function hasDroppableTombstones(upper: readonly SortedRun[], options: PlanOptions): boolean {
   const share = (meta: TableMeta): number => (meta.highStamp <= options.horizon ? meta.tombstones / meta.entries : 0);
   // Estimate a tombstone's size as its key plus a minimal record. The table's average entry size would be too high an
   // estimate if the table also holds large values.
-  const tombstoneBytes = (meta: TableMeta): number => meta.keyBytes + meta.entries * WINNER_BYTES;
+  const tombstoneBytes = (meta: TableMeta): number => meta.keyBytes + meta.entries * RECORD_HEADER_BYTES;
   const bytes = sum(upper, (meta) => share(meta) * tombstoneBytes(meta));
-  return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, rawBytes));
+  return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, uncompressedBytes));
 }
 
-function mayWait(runs: readonly Run[], upper: readonly Run[], options: PlanOptions): boolean {
-  if (runs.length >= FEW_TIERS * options.tierRuns || options.wantsRoom || sum(upper, (meta) => meta.tombstones) > 0)
+function mayWait(runs: readonly SortedRun[], upper: readonly SortedRun[], options: PlanOptions): boolean {
+  if (runs.length >= FEW_TIERS * options.tierRuns || options.isDiskFull || sum(upper, (meta) => meta.tombstones) > 0)
     return false;
-  return goneBytes(upper, options) < options.upperShare * sum(upper, rawBytes);
+  return reclaimableBytes(upper, options) < options.upperShare * sum(upper, uncompressedBytes);
 }
 
 /** Estimates the uncompressed bytes that merging the runs into the bottom run would free. */
-function goneBytes(upper: readonly Run[], options: PlanOptions): number {
-  return Math.min(options.replacedBytes, sum(upper, rawBytes)) + sum(upper, (meta) => expiredBytes(meta, options));
+function reclaimableBytes(upper: readonly SortedRun[], options: PlanOptions): number {
+  return (
+    Math.min(options.replacedBytes, sum(upper, uncompressedBytes)) + sum(upper, (meta) => expiredBytes(meta, options))
+  );
 }
 
 /**
@@ -208,20 +215,27 @@ function goneBytes(upper: readonly Run[], options: PlanOptions): number {
  * The step normally takes the lowest range that is not merged yet. If its output would not fit on the disk, the step
  * takes the first range whose output does, to free space for the other ranges.
  */
-function planStep(sweep: readonly Run[], bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planStep(
+  fullRuns: readonly SortedRun[],
+  bottom: SortedRun | undefined,
+  options: PlanOptions,
+): CompactionPlan | undefined {
   const tables = bottom?.tables ?? [];
   const roomBytes = options.roomBytes / options.liveShare;
   // Plan no step if the tables hold little garbage and the disk has no space for a second copy of the upper sorted
   // runs. An upper table is deleted only once it is fully merged, and until then its live data is stored twice.
-  if (options.liveShare >= MOSTLY_LIVE && bytesWithin(sweep, { from: NO_KEY }) > roomBytes) return undefined;
-  const mostBytes = Math.min(options.stepBytes, roomBytes);
-  let slice = nextSlice(sweep, tables, NO_KEY, mostBytes);
+  if (options.liveShare >= MOSTLY_LIVE && estimateRangeBytes(fullRuns, { from: NO_KEY }) > roomBytes) return undefined;
+  const maxBytes = Math.min(options.stepBytes, roomBytes);
+  let slice = nextCompactionSlice(fullRuns, tables, NO_KEY, maxBytes);
   while (slice !== undefined && slice.bytes > roomBytes) {
-    slice = slice.range.to === undefined ? undefined : nextSlice(sweep, tables, slice.range.to, mostBytes);
+    slice = slice.range.to === undefined ? undefined : nextCompactionSlice(fullRuns, tables, slice.range.to, maxBytes);
   }
   if (slice === undefined) return undefined;
   const { range } = slice;
-  const inputs = [...sweep, { rank: 0, tables: slice.tables, bytes: sumOf(slice.tables, (meta) => meta.fileBytes) }];
+  const inputs = [
+    ...fullRuns,
+    { rank: 0, tables: slice.tables, bytes: sumTableMeta(slice.tables, (meta) => meta.fileBytes) },
+  ];
   return {
     why: 'bottom',
     inputs: inputs.map((run) => within(run, range)).filter(hasTables),
@@ -234,47 +248,52 @@ function planStep(sweep: readonly Run[], bottom: Run | undefined, options: PlanO
 
 /** Plans a merge of the newest group of at least `tierRuns` adjacent runs in the same size tier. */
 function planTier(
-  upper: readonly Run[],
+  upper: readonly SortedRun[],
   options: PlanOptions,
-  isSound: (run: Run) => boolean,
+  isUndamaged: (run: SortedRun) => boolean,
 ): CompactionPlan | undefined {
   for (let at = 0; at + options.tierRuns <= upper.length; at += 1) {
-    const tier = tierOf(upper[at] as Run, options);
+    const tier = tierOf(upper[at] as SortedRun, options);
     let end = at;
-    while (end < upper.length && tierOf(upper[end] as Run, options) === tier && isSound(upper[end] as Run)) end += 1;
+    while (
+      end < upper.length &&
+      tierOf(upper[end] as SortedRun, options) === tier &&
+      isUndamaged(upper[end] as SortedRun)
+    )
+      end += 1;
     const inputs = upper.slice(at, end);
     const bytes = bytesOf(inputs);
     if (inputs.length < options.tierRuns || bytes > options.roomBytes) continue;
-    const outputRank = (inputs[0] as Run).rank;
+    const outputRank = (inputs[0] as SortedRun).rank;
     return { why: 'tier', inputs, range: { from: NO_KEY }, atBottom: false, outputRank, bytes };
   }
   return undefined;
 }
 
-function planAlone(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planSingleTable(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
   const plan = planExpired(bottom, options) ?? planRequested(bottom, options);
-  return plan ?? (options.expectsDrops ? undefined : planHollow(bottom, options));
+  return plan ?? (options.expectsDrops ? undefined : planHoleRemoval(bottom, options));
 }
 
-function planRequested(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planRequested(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
   for (const live of requestedBottomTables(bottom === undefined ? [] : [bottom], options.requested, options)) {
-    const bytes = bytesOutsideHoles(live);
+    const bytes = estimateLiveBytes(live);
     if (live.placed.damaged.length === 0 && bytes <= options.roomBytes) return rewriteOf(live, 'expired', bytes);
   }
   return undefined;
 }
 
 function rewriteOf(live: LiveTable, why: CompactionPlan['why'], bytes: number): CompactionPlan {
-  const run: Run = { rank: 0, tables: [live], bytes: live.placed.meta.fileBytes };
+  const run: SortedRun = { rank: 0, tables: [live], bytes: live.placed.meta.fileBytes };
   return { why, inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };
 }
 
-function planHollow(bottom: Run | undefined, { roomBytes }: PlanOptions): CompactionPlan | undefined {
+function planHoleRemoval(bottom: SortedRun | undefined, { roomBytes }: PlanOptions): CompactionPlan | undefined {
   for (const live of bottom?.tables ?? []) {
     const { meta, damaged, holes } = live.placed;
     if (holes.length === 0 || damaged.length > 0) continue;
-    const bytes = bytesOutsideHoles(live);
-    if (bytes > meta.fileBytes * (1 - HOLLOW_SHARE) || bytes > roomBytes) continue;
+    const bytes = estimateLiveBytes(live);
+    if (bytes > meta.fileBytes * (1 - MIN_DROPPED_SHARE) || bytes > roomBytes) continue;
     return rewriteOf(live, 'hollow', bytes);
   }
   return undefined;
@@ -285,31 +304,31 @@ function planHollow(bottom: Run | undefined, { roomBytes }: PlanOptions): Compac
  * tombstones that are now old enough to drop. Otherwise these entries would stay until a full compaction rewrites the
  * table.
  */
-function planExpired(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planExpired(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
   for (const live of bottom?.tables ?? []) {
     const { meta, damaged } = live.placed;
     const expired = meta.expiring > 0 && meta.expiring * 2 >= meta.entries && meta.highExpiryMs <= options.wallMs;
     const mayGo = meta.highStamp <= options.horizon && !options.tried.has(meta.number);
-    const isBuried = meta.tombstones * 4 >= meta.entries && meta.fileBytes <= options.roomBytes;
-    if (!(expired || isBuried) || !mayGo || damaged.length > 0) continue;
+    const hasManyTombstones = meta.tombstones * 4 >= meta.entries && meta.fileBytes <= options.roomBytes;
+    if (!(expired || hasManyTombstones) || !mayGo || damaged.length > 0) continue;
     return rewriteOf(live, 'expired', meta.fileBytes);
   }
   return undefined;
 }
 
-function tierOf(run: Run, { memtableBytes, tierRuns }: PlanOptions): number {
+function tierOf(run: SortedRun, { memtableBytes, tierRuns }: PlanOptions): number {
   return Math.max(0, Math.floor(Math.log(Math.max(run.bytes, 1) / memtableBytes) / Math.log(tierRuns) + 0.5));
 }
 
 /** Returns the run reduced to the tables that overlap the range. */
-function within(run: Run, range: KeyRange): Run {
+function within(run: SortedRun, range: KeyRange): SortedRun {
   const tables = run.tables.filter(({ placed: { meta, holes } }) => {
-    return meets(range, meta.firstKey, meta.lastKey) && !coversAll(holes, meta.firstKey, meta.lastKey);
+    return overlapsKeys(range, meta.firstKey, meta.lastKey) && !coversKeys(holes, meta.firstKey, meta.lastKey);
   });
   return { ...run, tables };
 }
 
-function hasTables(run: Run): boolean {
+function hasTables(run: SortedRun): boolean {
   return run.tables.length > 0;
 }
 
@@ -319,13 +338,13 @@ function hasTables(run: Run): boolean {
  */
 function expiredBytes(meta: TableMeta, { wallMs }: PlanOptions): number {
   const mayHave = meta.expiring > 0 && meta.lowExpiryMs <= wallMs;
-  return mayHave ? (rawBytes(meta) * meta.expiring) / meta.entries : 0;
+  return mayHave ? (uncompressedBytes(meta) * meta.expiring) / meta.entries : 0;
 }
 
-function bytesOf(runs: readonly Run[]): number {
+function bytesOf(runs: readonly SortedRun[]): number {
   return runs.reduce((bytes, run) => bytes + run.bytes, 0);
 }
 
-function sum(runs: readonly Run[], of: (meta: TableMeta) => number): number {
-  return runs.reduce((total, { tables }) => total + sumOf(tables, of), 0);
+function sum(runs: readonly SortedRun[], of: (meta: TableMeta) => number): number {
+  return runs.reduce((total, { tables }) => total + sumTableMeta(tables, of), 0);
 }

@@ -4,12 +4,12 @@
  * bottom run has no table, a slice may end at any key.
  */
 import { compareKeys, type KeyRange } from '../key.ts';
-import { firstOutside, rangeOf } from '../version/key-ranges.ts';
-import { behind } from '../sstable/separators.ts';
-import { type LiveTable, type Run, sumOf } from '../version/version.ts';
-import { bytesWithin, cutsFrom } from './spread.ts';
+import { firstKeyOutside, keyRangeOf } from '../version/key-ranges.ts';
+import { successorKey } from '../sstable/separators.ts';
+import { type LiveTable, type SortedRun, sumTableMeta } from '../version/version.ts';
+import { estimateRangeBytes, splitKeysFrom } from './range-size.ts';
 
-export interface Slice {
+export interface CompactionSlice {
   readonly range: KeyRange;
   /** The tables of the LSM tree's bottom level that lie in `range`. */
   readonly tables: readonly LiveTable[];
@@ -28,64 +28,69 @@ const SMALL_SHARE = 1 / 8;
 
 /**
  * Returns the key range for the next compaction step. The range contains the lowest key at or above `from` in the
- * `upper` sorted runs, and holds at most `mostBytes` of data if possible.
+ * `upper` sorted runs, and holds at most `maxBytes` of data if possible.
  */
-export function nextSlice(
-  upper: readonly Run[],
+export function nextCompactionSlice(
+  upper: readonly SortedRun[],
   bottom: readonly LiveTable[],
   from: Uint8Array,
-  mostBytes: number,
-): Slice | undefined {
+  maxBytes: number,
+): CompactionSlice | undefined {
   const start = lowestLive(upper, from);
   if (start === undefined) return undefined;
   let first = bottom.findIndex(({ placed }) => compareKeys(placed.meta.lastKey, start) >= 0);
   if (first < 0) first = bottom.length;
-  const sliceOf = (at: number, end: number, to: Uint8Array | undefined): Slice => {
-    const range = rangeOf(at === 0 ? NO_KEY : behind((bottom[at - 1] as LiveTable).placed.meta.lastKey), to);
+  const sliceOf = (at: number, end: number, to: Uint8Array | undefined): CompactionSlice => {
+    const range = keyRangeOf(at === 0 ? NO_KEY : successorKey((bottom[at - 1] as LiveTable).placed.meta.lastKey), to);
     const tables = bottom.slice(at, end);
-    return { range, tables, bytes: bytesWithin(upper, range) + sumOf(tables, (meta) => meta.fileBytes) };
+    return { range, tables, bytes: estimateRangeBytes(upper, range) + sumTableMeta(tables, (meta) => meta.fileBytes) };
   };
   const nextKey = (end: number): Uint8Array | undefined => bottom[end]?.placed.meta.firstKey;
   const gap = sliceOf(first, first, nextKey(first));
   // If only a little data sorts after the last bottom-level table, merge it into that table. Otherwise every full
   // compaction would append another small table.
-  if (first === bottom.length && first > 0 && gap.bytes < mostBytes * SMALL_SHARE) {
+  if (first === bottom.length && first > 0 && gap.bytes < maxBytes * SMALL_SHARE) {
     const withLast = sliceOf(first - 1, first, undefined);
-    if (withLast.bytes <= mostBytes) return withLast;
+    if (withLast.bytes <= maxBytes) return withLast;
   }
   const startsInGap = first === bottom.length || compareKeys(start, nextKey(first) as Uint8Array) < 0;
-  if (startsInGap && gap.bytes > mostBytes / 2) {
-    return gap.bytes <= mostBytes ? gap : sliceOf(first, first, cutAt(upper, gap.range, start, mostBytes));
+  if (startsInGap && gap.bytes > maxBytes / 2) {
+    return gap.bytes <= maxBytes ? gap : sliceOf(first, first, cutAt(upper, gap.range, start, maxBytes));
   }
   if (first === bottom.length) return gap;
   let slice = sliceOf(first, first + 1, nextKey(first + 1));
   for (let end = first + 2; end <= bottom.length; end += 1) {
     const larger = sliceOf(first, end, nextKey(end));
-    if (larger.bytes > mostBytes) break;
+    if (larger.bytes > maxBytes) break;
     slice = larger;
   }
-  if (slice.bytes <= mostBytes) return slice;
-  return sliceOf(first, first + 1, behind((bottom[first] as LiveTable).placed.meta.lastKey));
+  if (slice.bytes <= maxBytes) return slice;
+  return sliceOf(first, first + 1, successorKey((bottom[first] as LiveTable).placed.meta.lastKey));
 }
 
 /**
  * Chooses where to split a key range that is too large for one compaction step. It takes the table with the most data
  * in the range, and splits at the end of one of that table's index partitions after `start`.
  */
-function cutAt(upper: readonly Run[], range: KeyRange, start: Uint8Array, mostBytes: number): Uint8Array | undefined {
+function cutAt(
+  upper: readonly SortedRun[],
+  range: KeyRange,
+  start: Uint8Array,
+  maxBytes: number,
+): Uint8Array | undefined {
   let largest: LiveTable | undefined;
-  let most = 0;
+  let max = 0;
   for (const run of upper) {
     for (const live of run.tables) {
-      const bytes = bytesWithin([{ ...run, tables: [live] }], range);
-      if (bytes > most) [largest, most] = [live, bytes];
+      const bytes = estimateRangeBytes([{ ...run, tables: [live] }], range);
+      if (bytes > max) [largest, max] = [live, bytes];
     }
   }
   let cut: Uint8Array | undefined;
-  for (const separator of largest === undefined ? [] : cutsFrom(largest, start)) {
-    const to = behind(separator);
+  for (const separator of largest === undefined ? [] : splitKeysFrom(largest, start)) {
+    const to = successorKey(separator);
     if (range.to !== undefined && compareKeys(to, range.to) >= 0) break;
-    if (cut !== undefined && bytesWithin(upper, { from: range.from, to }) > mostBytes) break;
+    if (cut !== undefined && estimateRangeBytes(upper, { from: range.from, to }) > maxBytes) break;
     cut = to;
   }
   return cut ?? range.to;
@@ -95,12 +100,12 @@ function cutAt(upper: readonly Run[], range: KeyRange, start: Uint8Array, mostBy
  * Returns the lowest key at or above `from` that the sorted runs may still hold. Key ranges that have already been
  * compacted or dropped from a table (`holes`) are skipped.
  */
-function lowestLive(runs: readonly Run[], from: Uint8Array): Uint8Array | undefined {
+function lowestLive(runs: readonly SortedRun[], from: Uint8Array): Uint8Array | undefined {
   let lowest: Uint8Array | undefined;
   for (const { tables } of runs) {
     for (const { placed } of tables) {
       const { firstKey, lastKey } = placed.meta;
-      const key = firstOutside(placed.holes, compareKeys(firstKey, from) < 0 ? from : firstKey);
+      const key = firstKeyOutside(placed.holes, compareKeys(firstKey, from) < 0 ? from : firstKey);
       if (key === undefined || compareKeys(key, lastKey) > 0) continue;
       if (lowest === undefined || compareKeys(key, lowest) < 0) lowest = key;
     }

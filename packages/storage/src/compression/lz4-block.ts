@@ -13,7 +13,7 @@
  *
  * Corruption that leaves all lengths valid is not detected here, but by the block's checksum.
  */
-import { copyBytes, wordsOf } from '@torc/base/bytes';
+import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import { CompressorError } from '@torc/base/errors';
 import { decodeSmallBlock } from './lz4-small-block.ts';
 
@@ -48,10 +48,10 @@ const ROOM = new Uint8Array(64 * 1024);
  */
 export function compressLz4Block(input: Uint8Array, room: Uint8Array = ROOM): Uint8Array {
   const length = input.length | 0;
-  const most = length + Math.ceil(length / 255) + 16 + STEP_BYTES;
-  const output = most <= room.length ? room : new Uint8Array(most);
-  const from = wordsOf(input);
-  const into = wordsOf(output);
+  const max = length + Math.ceil(length / 255) + 16 + STEP_BYTES;
+  const output = max <= room.length ? room : new Uint8Array(max);
+  const from = dataViewOf(input);
+  const into = dataViewOf(output);
   const first = firstPosition(length) | 0;
   const searchEnd = length - MATCH_LIMIT;
   let to = 0;
@@ -60,8 +60,8 @@ export function compressLz4Block(input: Uint8Array, room: Uint8Array = ROOM): Ui
     const offset = FOUND[0] as number;
     const end = matchEnd(from, offset, (at + MIN_MATCH) | 0, length - LAST_LITERALS);
     // Extend the match backwards, because the search may have skipped its start.
-    const least = Math.max(anchor, offset);
-    while (at > least && from.getUint8((at - 1) | 0) === from.getUint8((at - 1 - offset) | 0)) at = (at - 1) | 0;
+    const min = Math.max(anchor, offset);
+    while (at > min && from.getUint8((at - 1) | 0) === from.getUint8((at - 1 - offset) | 0)) at = (at - 1) | 0;
     const match = (end - at - MIN_MATCH) | 0;
     const literals = (at - anchor) | 0;
     to = putToken(output, to, literals, match);
@@ -118,13 +118,13 @@ function firstPosition(length: number): number {
  * Compares the bytes from position `at` on with the bytes `back` positions earlier. Returns the first position at which
  * they differ, or `max` if they are equal up to there.
  */
-function matchEnd(bytes: DataView, back: number, at: number, most: number): number {
+function matchEnd(bytes: DataView, back: number, at: number, max: number): number {
   let end = at;
-  for (const last = most - WORD_BYTES; end <= last; end = (end + WORD_BYTES) | 0) {
+  for (const last = max - WORD_BYTES; end <= last; end = (end + WORD_BYTES) | 0) {
     const differs = bytes.getInt32(end, true) ^ bytes.getInt32((end - back) | 0, true);
     if (differs !== 0) return end + ((31 - Math.clz32(differs & -differs)) >> 3);
   }
-  while (end < most && bytes.getUint8(end) === bytes.getUint8(end - back)) end += 1;
+  while (end < max && bytes.getUint8(end) === bytes.getUint8(end - back)) end += 1;
   return end;
 }
 
@@ -136,8 +136,8 @@ export function decompressLz4Block(input: Uint8Array, sizeBytes: number, room?: 
   const output =
     room !== undefined && room.length >= sizeBytes ? room.subarray(0, sizeBytes) : new Uint8Array(sizeBytes);
   if (decodeSmallBlock(input, output)) return output;
-  const source = wordsOf(input);
-  const target = wordsOf(output);
+  const source = dataViewOf(input);
+  const target = dataViewOf(output);
   const roomyInput = input.length - STEP_BYTES;
   const roomyOutput = sizeBytes - STEP_BYTES;
   let from = 0;

@@ -11,7 +11,7 @@
  *    reported again if it could not delete one, or if it becomes responsible for expiring more keys.
  */
 import type { KeyRange } from '../key.ts';
-import { FIRST_OFFSET } from '../memtable/arena.ts';
+import { FIRST_ENTRY_OFFSET } from '../memtable/arena.ts';
 import {
   ENTRY_HEAD_BYTES,
   entryBytes,
@@ -19,10 +19,10 @@ import {
   entryKeyBytes,
   entryRecordBytes,
 } from '../memtable/entry-layout.ts';
-import type { HeldMemtable, MemtableSet } from '../memtable/memtable-set.ts';
+import type { RefCountedMemtable, MemtableSet } from '../memtable/memtable-set.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import type { Table } from '../sstable/table.ts';
-import type { TableShelf } from '../version/table-shelf.ts';
+import type { VersionSet } from '../version/version-set.ts';
 import type { LiveTable } from '../version/version.ts';
 import { ExpiredKeys, type ExpirySearch } from './expiry-search.ts';
 import { TableExpiries } from './table-expiries.ts';
@@ -31,13 +31,13 @@ const EVERYTHING: readonly KeyRange[] = [{ from: new Uint8Array(0) }];
 
 export class ExpiryIndex {
   readonly #memtables: MemtableSet;
-  readonly #shelf: TableShelf;
+  readonly #versionSet: VersionSet;
   readonly #blocks: BlockStore;
   readonly #tables = new WeakMap<Table, TableExpiries>();
 
-  constructor(memtables: MemtableSet, shelf: TableShelf, blocks: BlockStore) {
+  constructor(memtables: MemtableSet, versionSet: VersionSet, blocks: BlockStore) {
     this.#memtables = memtables;
-    this.#shelf = shelf;
+    this.#versionSet = versionSet;
     this.#blocks = blocks;
   }
 
@@ -80,8 +80,8 @@ export class ExpiryIndex {
     const { placed, table } = live;
     for (const partition of this.#duePartitions(table, search.cutoffMs)) {
       // Stop if a compaction has replaced the table. The compaction's output is covered by the next search.
-      if (this.#shelf.table(table.number) === undefined) return;
-      const version = this.#shelf.pinAlone(live);
+      if (this.#versionSet.table(table.number) === undefined) return;
+      const version = this.#versionSet.pinTable(live);
       try {
         yield* this.#expiriesOf(table).search(partition, placed.holes, search);
       } finally {
@@ -101,16 +101,16 @@ export class ExpiryIndex {
     return expiries;
   }
 
-  #allMemtables(): HeldMemtable[] {
+  #allMemtables(): RefCountedMemtable[] {
     return [this.#memtables.active, ...this.#memtables.frozen];
   }
 
   #liveTables(): LiveTable[] {
-    return this.#shelf.current.runs.flatMap(({ tables }) => tables);
+    return this.#versionSet.current.runs.flatMap(({ tables }) => tables);
   }
 }
 
-function* searchMemtable(held: HeldMemtable, search: ExpirySearch): Generator<Uint8Array[]> {
+function* searchMemtable(held: RefCountedMemtable, search: ExpirySearch): Generator<Uint8Array[]> {
   const { arena, expiries } = held.memtable;
   held.pin();
   try {
@@ -120,7 +120,7 @@ function* searchMemtable(held: HeldMemtable, search: ExpirySearch): Generator<Ui
       if ((expiries.earliestMs[chunk] as number) > search.cutoffMs) continue;
       const bytes = arena.chunks[chunk] as Uint8Array;
       const found = new ExpiredKeys(search);
-      for (let at = FIRST_OFFSET, end = arena.filledBytes(chunk); at < end; at += entryBytes(bytes, at)) {
+      for (let at = FIRST_ENTRY_OFFSET, end = arena.filledBytes(chunk); at < end; at += entryBytes(bytes, at)) {
         if (entryIsDead(bytes, at)) continue;
         const recordAt = at + ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at);
         found.visit(bytes, at + ENTRY_HEAD_BYTES, recordAt, bytes, recordAt, recordAt + entryRecordBytes(bytes, at));

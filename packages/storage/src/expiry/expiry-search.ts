@@ -1,7 +1,7 @@
 /** One search for expired values: its parameters, and the test that it applies to each entry. */
 import { decodeRecord } from '@torc/base/record/codec';
-import { siblingCount, winnerExpiresAtMs, winnerIsTombstone } from '@torc/base/record/single';
-import { prefixNumber } from '../key.ts';
+import { siblingCount, winnerExpiresAtMs, winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { keyPrefixAsNumber } from '../key.ts';
 
 export interface ExpirySearch {
   /** Values that expire at or before this time are reported. In ms since 1970. */
@@ -38,7 +38,7 @@ export class ExpiredKeys {
     // This record has an expired version, and may also have concurrent versions that expire later. Those later expiry
     // times need not be noted here. The caller will rewrite the record, and the expiry index then tracks them as it
     // does for any new write.
-    const prefix = prefixNumber(key, keyStart);
+    const prefix = keyPrefixAsNumber(key, keyStart);
     if (this.#search.owns(prefix, prefix)) this.keys.push(key.slice(keyStart, keyEnd));
   }
 }

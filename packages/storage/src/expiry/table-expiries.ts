@@ -6,19 +6,19 @@
  * expires. It is then read once in full, and afterwards only in blocks with newly expired values.
  */
 import { DamageError } from '@torc/base/errors';
-import { KEY_PREFIX_BYTES, type KeyRange, prefixNumber } from '../key.ts';
+import { KEY_PREFIX_BYTES, type KeyRange, keyPrefixAsNumber } from '../key.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { BlockCursor } from '../sstable/block-cursor.ts';
-import { BlockHoles } from '../sstable/block-holes.ts';
+import { ObsoleteBlocks } from '../sstable/obsolete-blocks.ts';
 import {
   handleBytes,
   handleOffset,
   INDEX_ENTRY_BYTES,
   indexCount,
   indexEntryAt,
-  indexIsSound,
-  TOP_ENTRY_BYTES,
-  TOP_INDEX_HANDLE,
+  isValidIndex,
+  TOP_INDEX_ENTRY_BYTES,
+  INDEX_HANDLE_OFFSET,
 } from '../sstable/index-block.ts';
 import { separatorAt } from '../sstable/separators.ts';
 import { BLOCK_DATA, BLOCK_INDEX } from '../sstable/table-format.ts';
@@ -74,7 +74,7 @@ export class TableExpiries {
 
   /** Yields the expired keys of an index partition, block by block. The caller must keep the table open. */
   async *search(partition: number, holes: readonly KeyRange[], search: ExpirySearch): AsyncGenerator<Uint8Array[]> {
-    const inHoles = new BlockHoles(this.#table, holes);
+    const inHoles = new ObsoleteBlocks(this.#table, holes);
     const index = inHoles.hasPartition(partition) ? undefined : await this.#readIndex(partition);
     if (index === undefined) return this.#settle(partition, NEVER);
     const count = indexCount(index);
@@ -105,7 +105,7 @@ export class TableExpiries {
   /** Returns a lower bound for the partition's keys. */
   #keyBefore(partition: number): Uint8Array {
     const { meta, partitions, topIndex } = this.#table;
-    return partition === 0 ? meta.firstKey : separatorAt(topIndex, partitions, partition - 1, TOP_ENTRY_BYTES);
+    return partition === 0 ? meta.firstKey : separatorAt(topIndex, partitions, partition - 1, TOP_INDEX_ENTRY_BYTES);
   }
 
   async #readIndex(partition: number): Promise<Uint8Array | undefined> {
@@ -113,10 +113,10 @@ export class TableExpiries {
     let index: Uint8Array | undefined;
     await this.#read(
       topIndex,
-      indexEntryAt(topIndex, partitions, partition) + TOP_INDEX_HANDLE,
+      indexEntryAt(topIndex, partitions, partition) + INDEX_HANDLE_OFFSET,
       BLOCK_INDEX,
       (block) => {
-        if (indexIsSound(block, INDEX_ENTRY_BYTES)) index = block.slice();
+        if (isValidIndex(block, INDEX_ENTRY_BYTES)) index = block.slice();
       },
     );
     return index;
@@ -141,7 +141,7 @@ export class TableExpiries {
     const handle = { offset: handleOffset(index, handleAt), storedBytes: handleBytes(index, handleAt), type };
     try {
       owner.requireInside(handle);
-      use(this.#blocks.passing.peek(owner, handle) ?? (await this.#blocks.loadLater({ owner, handle })));
+      use(this.#blocks.uncached.peek(owner, handle) ?? (await this.#blocks.loadLater({ owner, handle })));
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
     }
@@ -163,5 +163,5 @@ function isDue(seconds: number, cutoffMs: number): boolean {
 function prefixOf(separator: Uint8Array): number {
   const padded = new Uint8Array(KEY_PREFIX_BYTES);
   padded.set(separator.subarray(0, KEY_PREFIX_BYTES));
-  return prefixNumber(padded, 0);
+  return keyPrefixAsNumber(padded, 0);
 }

@@ -8,7 +8,7 @@
  * correlated in small filters. A hash is mapped to a bit by scaling, so the number of bits need not be a power of two.
  *
  * A malformed filter matches every key, so that it causes no false negatives. To detect a malformed filter, call
- * `filterIsSound` first.
+ * `isValidFilter` first.
  */
 import { readU32, writeU32 } from '@torc/base/bytes';
 
@@ -22,14 +22,14 @@ const MIN_BITS = 64;
 const TWO_32 = 4294967296;
 const STIR = 0x9e3779b1;
 
-export function probesFor(bitsPerKey: number): number {
+export function probeCountFor(bitsPerKey: number): number {
   return Math.min(MAX_PROBES, Math.max(1, Math.round(bitsPerKey * Math.LN2)));
 }
 
 /** Builds a filter over the first `count` hashes. `bitsPerKey` must be positive and may be fractional. */
 export function buildFilter(hashes: Uint32Array, count: number, bitsPerKey: number): Uint8Array {
   const bits = Math.max(MIN_BITS, Math.ceil(count * bitsPerKey));
-  const probes = probesFor(bitsPerKey);
+  const probes = probeCountFor(bitsPerKey);
   const bitBytes = Math.ceil(bits / 8);
   const filter = new Uint8Array(bitBytes + FILTER_TRAILER_BYTES);
   for (let i = 0; i < count; i += 1) addHash(filter, bits, probes, hashes[i] as number);
@@ -54,7 +54,7 @@ function addHash(filter: Uint8Array, bits: number, probes: number, hash: number)
 }
 
 /** Whether `[start, end)` is a well-formed filter, with a trailer that matches its size. */
-export function filterIsSound(filter: Uint8Array, start: number, end: number): boolean {
+export function isValidFilter(filter: Uint8Array, start: number, end: number): boolean {
   const bitBytes = end - start - FILTER_TRAILER_BYTES;
   if (bitBytes < 1) return false;
   const bits = readU32(filter, end - 8);
@@ -64,7 +64,7 @@ export function filterIsSound(filter: Uint8Array, start: number, end: number): b
 
 /** Returns `false` only if no key with this hash was added to the filter. */
 export function filterMayContain(filter: Uint8Array, start: number, end: number, hash: number): boolean {
-  if (!filterIsSound(filter, start, end)) return true;
+  if (!isValidFilter(filter, start, end)) return true;
   const bits = readU32(filter, end - 8);
   let point = hash | 0;
   let step = secondHash(hash);

@@ -1,7 +1,7 @@
 /**
  * Inspects a data directory offline, without writing to it. Damage is reported, and the rest is read where possible.
  */
-import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { logNumbers, manifestNumbers } from '../commit-log/names.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import { listFiles, type FileKind, type FileReport } from './files.ts';
@@ -57,7 +57,7 @@ export function inspectDirectory(ports: InspectPorts, options: InspectOptions): 
  * Inspects the log segments, newest first. The order matters because a segment's valid length is stored in the header
  * of the next newer segment.
  */
-function inspectLogs({ disk }: InspectPorts, numbers: readonly number[], cleanEnd?: CleanEnd): LogReport[] {
+function inspectLogs({ disk }: InspectPorts, numbers: readonly number[], cleanEnd?: CleanShutdownMarker): LogReport[] {
   const reports: LogReport[] = [];
   for (const number of numbers.toReversed()) {
     const behind = reports[0];

@@ -1,7 +1,7 @@
 /** Lists and classifies the files of a data directory, for inspection. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { CHECKPOINTS } from '../care/checkpoint.ts';
+import { CHECKPOINTS_DIRECTORY } from '../maintenance/checkpoint.ts';
 import { checkpointNumbers, logNumbers, manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { tableNumbers } from '../sstable/names.ts';
 
@@ -35,21 +35,21 @@ export const MAX_LOG_FILE_BYTES: number = 2 ** 31 - 1;
 /** Returns the directory's files with their kinds and sizes, sorted by name. */
 export function listFiles(disk: Disk): FileReport[] {
   return disk.list('').map((path) => {
-    const bytes = sizeOf(disk, path);
+    const bytes = fileSizeOf(disk, path);
     return { path, kind: kindOf(path), ...(bytes === undefined ? {} : { bytes }) };
   });
 }
 
 /** Returns an error's message without the path and offset. */
-export function faultText(error: DamageError | DiskError): string {
+export function errorDetail(error: DamageError | DiskError): string {
   const { path, message } = error;
   const before = error instanceof DamageError ? new DamageError(path, error.offset, '') : new DiskError('io', path, '');
   return message.slice(before.message.length);
 }
 
-/** Like `faultText`, but includes the offset. Used where the output already shows the path. */
-export function placedFaultText(error: DamageError | DiskError): string {
-  return error instanceof DamageError ? `damaged at byte ${error.offset}: ${faultText(error)}` : faultText(error);
+/** Like `errorDetail`, but includes the offset. Used where the output already shows the path. */
+export function errorDetailWithOffset(error: DamageError | DiskError): string {
+  return error instanceof DamageError ? `damaged at byte ${error.offset}: ${errorDetail(error)}` : errorDetail(error);
 }
 
 export function newestManifest(disk: Disk): number | undefined {
@@ -57,7 +57,7 @@ export function newestManifest(disk: Disk): number | undefined {
 }
 
 /** Returns `undefined` if the size cannot be read. */
-export function sizeOf(disk: Disk, path: string): number | undefined {
+export function fileSizeOf(disk: Disk, path: string): number | undefined {
   try {
     const file = disk.open(path);
     try {
@@ -78,7 +78,7 @@ function kindOf(path: string): FileKind {
   if (path === 'LOCK' || path.startsWith('LOCK.')) return 'lock';
   if (path === 'identity' || path === 'cluster') return 'member';
   if (path === 'users' || path === 'functions' || path === 'uses') return 'server';
-  if (path === CHECKPOINTS) return 'copies';
+  if (path === CHECKPOINTS_DIRECTORY) return 'copies';
   const names = [path];
   if (tableNumbers(names).length > 0) return 'table';
   if (logNumbers(names).length > 0) return 'log';

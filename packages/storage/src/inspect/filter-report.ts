@@ -1,7 +1,7 @@
 /** Reports the size of a table's Bloom filters, and their measured and theoretical false positive rates. */
 import { readU32 } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { filterIsSound, filterMayContain, FILTER_TRAILER_BYTES } from '../filter/bloom.ts';
+import { isValidFilter, filterMayContain, FILTER_TRAILER_BYTES } from '../filter/bloom.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import type { TableBlock } from '../sstable/table-blocks.ts';
@@ -58,7 +58,7 @@ export function reportFilters(
 function readFilter({ compressor }: InspectPorts, table: Table, handle: TableBlock): Uint8Array | undefined {
   try {
     const filter = readBlockNow(table.file, table, handle, compressor);
-    return filterIsSound(filter, 0, filter.length) ? filter : undefined;
+    return isValidFilter(filter, 0, filter.length) ? filter : undefined;
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
     return undefined;

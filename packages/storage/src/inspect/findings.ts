@@ -20,7 +20,7 @@ interface Advice {
   readonly next: string;
 }
 
-export type Advised =
+export type FindingKind =
   | 'manifestDamaged'
   | 'manifestMissing'
   | 'tableMissing'
@@ -48,7 +48,7 @@ const RESTORE_TABLE = 'restore this file from a backup. Tables never change, so 
 const OR_SALVAGE = 'Otherwise, `torc start --salvage` starts the node without this table.';
 const COPY_FIRST = 'Back up the directory. Restore an intact copy if you have one, or run `torc start --salvage`';
 
-const ADVICE: Readonly<Record<Advised, Advice>> = {
+const ADVICE: Readonly<Record<FindingKind, Advice>> = {
   manifestDamaged: {
     severity: 'error',
     means: 'The list of live tables is damaged, so the node will not start',
@@ -164,7 +164,7 @@ const ADVICE: Readonly<Record<Advised, Advice>> = {
   },
 };
 
-export interface Place {
+export interface FileLocation {
   readonly path: string;
   readonly offset?: number;
 }
@@ -172,7 +172,7 @@ export interface Place {
 export class Findings {
   readonly all: Finding[] = [];
 
-  add(kind: Advised, { path, offset }: Place, detail: string): void {
+  add(kind: FindingKind, { path, offset }: FileLocation, detail: string): void {
     this.all.push({ ...ADVICE[kind], path, ...(offset === undefined ? {} : { offset }), detail });
   }
 

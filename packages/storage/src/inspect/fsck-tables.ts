@@ -4,35 +4,35 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import { compareKeys } from '../key.ts';
-import type { ManifestContents, PlacedTable } from '../manifest/edit.ts';
+import type { ManifestContents, ManifestTable } from '../manifest/edit.ts';
 import { tableName } from '../sstable/names.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { Table } from '../sstable/table.ts';
-import { coversAll, coversRange, meets, outsideOf } from '../version/key-ranges.ts';
-import { faultText } from './files.ts';
+import { coversKeys, coversRange, overlapsKeys, subtractRanges } from '../version/key-ranges.ts';
+import { errorDetail } from './files.ts';
 import type { Findings } from './findings.ts';
 import { keyText, rangeText } from './key-text.ts';
-import { runsOf } from './manifest-report.ts';
+import { sortedRunsOf } from './manifest-report.ts';
 import { TableCheck } from './table-check.ts';
 
-export interface TablesChecked {
+export interface TableCheckCounts {
   tables: number;
   blocks: number;
   entries: number;
 }
 
 export class TablesFsck {
-  readonly checked: TablesChecked = { tables: 0, blocks: 0, entries: 0 };
+  readonly checked: TableCheckCounts = { tables: 0, blocks: 0, entries: 0 };
   readonly #disk: Disk;
   readonly #compressor: Compressor;
   readonly #findings: Findings;
-  readonly #worked: (bytes: number) => void;
+  readonly #onProgress: (bytes: number) => void;
 
   constructor(disk: Disk, compressor: Compressor, findings: Findings, worked: (bytes: number) => void) {
     this.#disk = disk;
     this.#compressor = compressor;
     this.#findings = findings;
-    this.#worked = worked;
+    this.#onProgress = worked;
   }
 
   /**
@@ -54,7 +54,7 @@ export class TablesFsck {
     }
   }
 
-  #checkTable(number: number, contents: ManifestContents | undefined, placed: PlacedTable | undefined): void {
+  #checkTable(number: number, contents: ManifestContents | undefined, placed: ManifestTable | undefined): void {
     const path = tableName(number);
     this.checked.tables += 1;
     try {
@@ -67,18 +67,18 @@ export class TablesFsck {
       }
     } catch (error) {
       if (error instanceof DamageError) {
-        this.#findings.add('tableClosed', error, faultText(error));
+        this.#findings.add('tableClosed', error, errorDetail(error));
       } else if (error instanceof DiskError) {
-        this.#findings.add('unreadable', { path }, faultText(error));
+        this.#findings.add('unreadable', { path }, errorDetail(error));
       } else {
         throw error;
       }
     }
   }
 
-  #checkBlocks(table: Table, contents: ManifestContents | undefined, placed: PlacedTable | undefined): void {
+  #checkBlocks(table: Table, contents: ManifestContents | undefined, placed: ManifestTable | undefined): void {
     const check = new TableCheck(table, this.#compressor, contents);
-    for (const bytes of check.steps()) this.#worked(bytes);
+    for (const bytes of check.steps()) this.#onProgress(bytes);
     this.checked.blocks += check.blocks;
     this.checked.entries += table.meta.entries;
     const { path } = table;
@@ -92,7 +92,7 @@ export class TablesFsck {
   }
 
   /** Checks that the table's properties match their copy in the manifest. */
-  #compare(meta: TableMeta, placed: PlacedTable): void {
+  #compare(meta: TableMeta, placed: ManifestTable): void {
     const path = tableName(meta.number);
     for (const [name, value] of Object.entries(meta) as [keyof TableMeta, number | Uint8Array][]) {
       const named: number | Uint8Array = placed.meta[name];
@@ -110,7 +110,7 @@ export class TablesFsck {
   }
 
   #checkRuns(contents: ManifestContents): void {
-    for (const { rank, tables } of runsOf(contents)) {
+    for (const { rank, tables } of sortedRunsOf(contents)) {
       for (const [at, placed] of tables.entries()) {
         this.#checkRanges(placed);
         const before = tables[at - 1];
@@ -125,16 +125,16 @@ export class TablesFsck {
    * The manifest marks some key ranges of a table as ignored (`holes`) or damaged. Checks that each such range overlaps
    * the table's keys. It may also extend beyond them.
    */
-  #checkRanges({ meta, holes, damaged }: PlacedTable): void {
+  #checkRanges({ meta, holes, damaged }: ManifestTable): void {
     const path = tableName(meta.number);
     for (const range of [...holes, ...damaged]) {
-      if (meets(range, meta.firstKey, meta.lastKey)) continue;
+      if (overlapsKeys(range, meta.firstKey, meta.lastKey)) continue;
       this.#findings.add('uselessRange', { path }, `keys ${rangeText(range)} are outside this table's key range`);
     }
-    if (coversAll(holes, meta.firstKey, meta.lastKey)) {
+    if (coversKeys(holes, meta.firstKey, meta.lastKey)) {
       this.#findings.add('uselessRange', { path }, 'all keys of the table are obsolete, but it was not removed');
     }
-    for (const range of damaged.flatMap((marked) => outsideOf(holes, marked))) {
+    for (const range of damaged.flatMap((marked) => subtractRanges(holes, marked))) {
       this.#findings.add('markedDamaged', { path }, `keys ${rangeText(range)} are marked as damaged`);
     }
   }

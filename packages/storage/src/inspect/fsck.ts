@@ -6,9 +6,9 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
-import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import type { EntrySink } from '../commit-log/entry.ts';
 import {
   checkpointName,
@@ -19,17 +19,17 @@ import {
   manifestNumbers,
 } from '../commit-log/names.ts';
 import { LogRecovery } from '../commit-log/recovery.ts';
-import { DamagePolicy, type Gap } from '../commit-log/salvage.ts';
+import { DamagePolicy, type SalvageGap } from '../commit-log/salvage.ts';
 import { readCheckpoint } from '../legacy/checkpoint-reader.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
 import { recoverManifest } from '../manifest/manifest-recovery.ts';
-import { whatLacksManifest } from '../manifest/missing-manifest.ts';
+import { describeMissingManifest } from '../manifest/missing-manifest.ts';
 import { tableNumbers } from '../sstable/names.ts';
-import { faultText, listFiles, type FileReport } from './files.ts';
-import { Findings, type Advised, type Finding } from './findings.ts';
+import { errorDetail, listFiles, type FileReport } from './files.ts';
+import { Findings, type FindingKind, type Finding } from './findings.ts';
 import { TablesFsck } from './fsck-tables.ts';
 import { inspectLog } from './log-report.ts';
-import { ScratchDisk } from './scratch-disk.ts';
+import { WriteDiscardingDisk } from './write-discarding-disk.ts';
 
 export interface FsckReport {
   readonly errors: readonly Finding[];
@@ -70,25 +70,25 @@ class Fsck {
   readonly #totalBytes: number;
   #doneBytes = 0;
   /** Maps the path of each segment that could not be opened to the reason. */
-  readonly #closed = new Map<string, string>();
+  readonly #unreadableSegments = new Map<string, string>();
   #segments = 0;
   #batches = 0;
 
   constructor(disk: Disk, compressor: Compressor, progress: FsckProgress) {
-    this.#disk = new ScratchDisk(disk);
+    this.#disk = new WriteDiscardingDisk(disk);
     this.#progress = progress;
     this.#files = listFiles(disk);
     this.#names = this.#files.map(({ path }) => path);
     const read = this.#files.filter(({ kind }) => kind === 'manifest' || kind === 'table' || kind === 'log');
     this.#totalBytes = read.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
-    this.#tables = new TablesFsck(this.#disk, compressor, this.#findings, (bytes) => this.#worked(bytes));
+    this.#tables = new TablesFsck(this.#disk, compressor, this.#findings, (bytes) => this.#reportProgress(bytes));
   }
 
   run(): FsckReport {
     const contents = this.#checkManifest();
     this.#tables.check(tableNumbers(this.#names), contents);
     this.#checkLog(contents);
-    this.#nameOthers();
+    this.#reportOtherFiles();
     const findings = this.#findings;
     return {
       errors: findings.of('error'),
@@ -108,14 +108,14 @@ class Fsck {
     const numbers = manifestNumbers(this.#names);
     const newest = numbers.at(-1);
     if (newest === undefined) {
-      this.#sayWhyNoManifest();
+      this.#reportNoManifest();
       return undefined;
     }
     for (const number of numbers.slice(0, -1)) {
       this.#findings.add('orphan', { path: manifestName(number) }, 'replaced by a newer manifest');
     }
     const path = manifestName(newest);
-    this.#worked(this.#bytesOf(path));
+    this.#reportProgress(this.#bytesOf(path));
     const policy = new DamagePolicy(true);
     const contents = this.#guarded('manifestDamaged', path, policy, () => {
       const recovered = recoverManifest(this.#ports(), policy);
@@ -128,9 +128,9 @@ class Fsck {
     return policy.gaps.length > 0 ? undefined : contents;
   }
 
-  #sayWhyNoManifest(): void {
+  #reportNoManifest(): void {
     const has = (kind: FileReport['kind']): boolean => this.#files.some((file) => file.kind === kind);
-    const missing = whatLacksManifest(this.#disk, this.#names);
+    const missing = describeMissingManifest(this.#disk, this.#names);
     if (missing !== undefined) this.#findings.add('manifestMissing', { path: 'manifest' }, missing);
     else if (has('log') || has('checkpoint')) this.#findings.add('oldFormat', { path: '' }, 'no manifest');
     else this.#findings.add('empty', { path: '' }, 'no manifest, tables or log');
@@ -156,7 +156,7 @@ class Fsck {
       if (cutBytes > 0)
         this.#findings.add('tornTail', { path: last }, `${cutBytes} bytes follow the last complete frame`);
     });
-    for (const [path, problem] of this.#closed) {
+    for (const [path, problem] of this.#unreadableSegments) {
       // Report the segment that could not be opened, unless log recovery has already reported an error for it.
       if (!this.#findings.has('error', path)) this.#findings.add('logDamaged', { path }, problem);
     }
@@ -179,20 +179,20 @@ class Fsck {
   }
 
   /** Checks that the records in a log segment can be decoded. Log recovery does not verify that. */
-  #checkEntries(number: number, isLast: boolean, cleanEnd: CleanEnd | undefined): void {
+  #checkEntries(number: number, isLast: boolean, cleanEnd: CleanShutdownMarker | undefined): void {
     const { path, malformed, end, fileBytes, problem } = inspectLog(this.#disk, number, {
       entries: 0,
       cleanEnd,
     });
-    this.#worked(fileBytes);
-    if (problem !== undefined) this.#closed.set(path, problem);
+    this.#reportProgress(fileBytes);
+    if (problem !== undefined) this.#unreadableSegments.set(path, problem);
     for (const { offset, detail } of malformed) this.#findings.add('entryMalformed', { path, offset }, detail);
     if (isLast && (end === 'whole' || end === 'torn')) {
       this.#findings.add('notClosed', { path }, 'no record of a clean shutdown');
     }
   }
 
-  #nameOthers(): void {
+  #reportOtherFiles(): void {
     for (const { path, kind } of this.#files) {
       if (kind === 'temporary') this.#findings.add('orphan', { path }, 'unfinished temporary file');
       if (kind === 'salvaged') this.#findings.add('keptAside', { path }, 'damaged file kept by a salvage');
@@ -201,7 +201,7 @@ class Fsck {
     }
   }
 
-  #addGaps(kind: Advised, gaps: readonly Gap[]): void {
+  #addGaps(kind: FindingKind, gaps: readonly SalvageGap[]): void {
     for (const { path, fromBytes, toBytes, firstBatch, lastBatch, detail } of gaps) {
       const batches =
         firstBatch > 0 ? `; from batch ${firstBatch} ${lastBatch === undefined ? 'on' : `to ${lastBatch}`}` : '';
@@ -214,28 +214,28 @@ class Fsck {
    * Runs `work`, a manifest or log recovery in salvage mode. The damaged regions that it skips, and any error that it
    * throws, are reported as findings.
    */
-  #guarded<T>(kind: Advised, path: string, policy: DamagePolicy, work: () => T): T | undefined {
+  #guarded<T>(kind: FindingKind, path: string, policy: DamagePolicy, work: () => T): T | undefined {
     try {
       return work();
     } catch (error) {
-      if (error instanceof DiskError) this.#findings.add('unreadable', { path }, faultText(error));
+      if (error instanceof DiskError) this.#findings.add('unreadable', { path }, errorDetail(error));
       else if (!(error instanceof DamageError)) throw error;
-      else if (policy.gaps.length === 0) this.#findings.add(kind, error, faultText(error));
+      else if (policy.gaps.length === 0) this.#findings.add(kind, error, errorDetail(error));
       return undefined;
     } finally {
       this.#addGaps(kind, policy.gaps);
     }
   }
 
-  #ports(): { disk: Disk; random: Random; probe: typeof SILENT_PROBE } {
-    return { disk: this.#disk, random: NO_RANDOM, probe: SILENT_PROBE };
+  #ports(): { disk: Disk; random: Random; probe: typeof NO_OP_PROBE } {
+    return { disk: this.#disk, random: NO_RANDOM, probe: NO_OP_PROBE };
   }
 
   #bytesOf(path: string): number {
     return this.#files.find((file) => file.path === path)?.bytes ?? 0;
   }
 
-  #worked(bytes: number): void {
+  #reportProgress(bytes: number): void {
     this.#doneBytes += bytes;
     this.#progress(this.#doneBytes, this.#totalBytes);
   }

@@ -4,7 +4,7 @@
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { hexText } from '@torc/base/hex';
-import { positionOf } from '@torc/base/position';
+import { ringPositionOf } from '@torc/base/position';
 import { databaseOf, isPageBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
 
 const SHOWN_BYTES = 40;
@@ -31,7 +31,7 @@ export function keyText(key: Uint8Array): string {
  * ring position. An index separator can have the same length, so the position is compared too.
  */
 function isEmptyKey(key: Uint8Array): boolean {
-  return key.length === KEY_PREFIX_BYTES && readU32BigEndian(key, 2) === positionOf(key, 0, 0);
+  return key.length === KEY_PREFIX_BYTES && readU32BigEndian(key, 2) === ringPositionOf(key, 0, 0);
 }
 
 /** A key of another length is a bound of a range, and is shown in hex. */

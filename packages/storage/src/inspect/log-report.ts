@@ -2,14 +2,14 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { Patch } from '@torc/base/record/patch';
-import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import type { EntrySink } from '../commit-log/entry.ts';
-import { FRAME_CLOSED, FRAME_ENTRIES } from '../commit-log/frame.ts';
+import { FRAME_TYPE_CLOSED, FRAME_TYPE_ENTRIES } from '../commit-log/frame.ts';
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logName } from '../commit-log/names.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
-import { MAX_LOG_FILE_BYTES, placedFaultText, sizeOf } from './files.ts';
-import { decodeOrSay, showEntry, type ShownEntry } from './shown-entry.ts';
+import { MAX_LOG_FILE_BYTES, errorDetailWithOffset, fileSizeOf } from './files.ts';
+import { decodeRecordOrError, toDisplayEntry, type DisplayEntry } from './display-entry.ts';
 
 /**
  * How a segment ends:
@@ -19,7 +19,7 @@ import { decodeOrSay, showEntry, type ShownEntry } from './shown-entry.ts';
  * - `followed`: exactly at the length recorded in the next segment's header.
  * - `damaged`: data that was durable is unreadable.
  */
-export type LogEnd = 'closed' | 'whole' | 'torn' | 'followed' | 'damaged';
+export type SegmentEndState = 'closed' | 'whole' | 'torn' | 'followed' | 'damaged';
 
 export interface LogReport {
   readonly path: string;
@@ -42,13 +42,13 @@ export interface LogReport {
    */
   readonly endBytes: number;
   readonly syncedBytes: number;
-  readonly end: LogEnd;
+  readonly end: SegmentEndState;
   /** Invalid entries inside frames with a valid checksum, which were therefore written incorrectly. */
   readonly malformed: readonly { readonly offset: number; readonly detail: string }[];
-  readonly entries: readonly ShownEntry[];
+  readonly entries: readonly DisplayEntry[];
 }
 
-export interface LogOptions {
+export interface InspectLogOptions {
   /** Number of entries to show, starting from the first. */
   readonly entries: number;
   /**
@@ -56,14 +56,14 @@ export interface LogOptions {
    */
   readonly countedBytes?: number;
   /** The end of the log at the last clean shutdown, if the manifest records one. */
-  readonly cleanEnd?: CleanEnd | undefined;
+  readonly cleanEnd?: CleanShutdownMarker | undefined;
 }
 
 const MAX_MALFORMED = 100;
 
-export function inspectLog(disk: Disk, number: number, options: LogOptions): LogReport {
+export function inspectLog(disk: Disk, number: number, options: InspectLogOptions): LogReport {
   const path = logName(number);
-  const fileBytes = sizeOf(disk, path) ?? 0;
+  const fileBytes = fileSizeOf(disk, path) ?? 0;
   const nothing = { firstBatch: 0, previousBytes: 0, nextBatch: 0, frames: 0, whole: 0, parts: 0, states: 0 };
   const none = { ...nothing, endBytes: 0, syncedBytes: 0, end: 'damaged' as const, malformed: [], entries: [] };
   try {
@@ -75,11 +75,11 @@ export function inspectLog(disk: Disk, number: number, options: LogOptions): Log
     return inspect(reader, number, options);
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return { path, number, fileBytes, problem: placedFaultText(error), ...none };
+    return { path, number, fileBytes, problem: errorDetailWithOffset(error), ...none };
   }
 }
 
-function inspect(reader: LogReader, number: number, options: LogOptions): LogReport {
+function inspect(reader: LogReader, number: number, options: InspectLogOptions): LogReport {
   const { path, header, bytes } = reader;
   const limit = Math.min(options.countedBytes ?? bytes.length, bytes.length);
   const seen = new SeenEntries(options.entries);
@@ -87,8 +87,8 @@ function inspect(reader: LogReader, number: number, options: LogOptions): LogRep
   let closed = false;
   const walk = walkFrames(reader, limit, (offset, frame) => {
     frames += 1;
-    closed = frame.type === FRAME_CLOSED;
-    if (frame.type === FRAME_ENTRIES) seen.read(reader, offset, () => reader.deliver(offset, frame, seen));
+    closed = frame.type === FRAME_TYPE_CLOSED;
+    if (frame.type === FRAME_TYPE_ENTRIES) seen.read(reader, offset, () => reader.deliver(offset, frame, seen));
   });
   const { firstBatch, previousBytes } = header;
   const { endBytes, syncedBytes, nextBatch } = walk;
@@ -112,7 +112,12 @@ function inspect(reader: LogReader, number: number, options: LogOptions): LogRep
   };
 }
 
-function endOf(reader: LogReader, endBytes: number, closed: boolean, { countedBytes, cleanEnd }: LogOptions): LogEnd {
+function endOf(
+  reader: LogReader,
+  endBytes: number,
+  closed: boolean,
+  { countedBytes, cleanEnd }: InspectLogOptions,
+): SegmentEndState {
   const { bytes, header } = reader;
   if (countedBytes !== undefined) return endBytes === countedBytes ? 'followed' : 'damaged';
   if (cleanEnd?.segment === header.number && cleanEnd.endBytes !== endBytes) return 'damaged';
@@ -127,7 +132,7 @@ function endOf(reader: LogReader, endBytes: number, closed: boolean, { countedBy
 }
 
 class SeenEntries implements EntrySink {
-  readonly shown: ShownEntry[] = [];
+  readonly shown: DisplayEntry[] = [];
   readonly malformed: { readonly offset: number; readonly detail: string }[] = [];
   whole = 0;
   parts = 0;
@@ -152,16 +157,16 @@ class SeenEntries implements EntrySink {
   record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     this.whole += 1;
     if (recordStart - keyStart < KEY_PREFIX_BYTES) this.#note(keyStart, 'a key is too short');
-    const record = decodeOrSay(bytes, recordStart, recordEnd);
+    const record = decodeRecordOrError(bytes, recordStart, recordEnd);
     if (typeof record === 'string') this.#note(recordStart, record);
     if (this.shown.length >= this.#wanted) return;
-    this.shown.push(showEntry(keyStart, bytes.slice(keyStart, recordStart), bytes, [recordStart, recordEnd]));
+    this.shown.push(toDisplayEntry(keyStart, bytes.slice(keyStart, recordStart), bytes, [recordStart, recordEnd]));
   }
 
   patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void {
     this.parts += 1;
     if (patchStart - keyStart < KEY_PREFIX_BYTES) this.#note(keyStart, 'a key is too short');
-    if (!this.#patch.aim(bytes, patchStart, patchEnd).isWellFormed) this.#note(patchStart, 'a patch is malformed');
+    if (!this.#patch.pointAt(bytes, patchStart, patchEnd).isWellFormed) this.#note(patchStart, 'a patch is malformed');
     if (this.shown.length >= this.#wanted) return;
     const key = bytes.slice(keyStart, patchStart);
     this.shown.push({ offset: keyStart, kind: 'patch', key, recordBytes: patchEnd - patchStart });

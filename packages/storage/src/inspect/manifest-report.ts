@@ -4,14 +4,14 @@ import type { Disk } from '@torc/base/ports/disk';
 import { manifestName } from '../commit-log/names.ts';
 import { compareKeys } from '../key.ts';
 import { applyEdit, emptyContents } from '../manifest/contents.ts';
-import type { ManifestContents, PlacedTable } from '../manifest/edit.ts';
-import { readManifest, type ManifestReading } from '../manifest/read-manifest.ts';
-import { MAX_LOG_FILE_BYTES, placedFaultText, sizeOf } from './files.ts';
+import type { ManifestContents, ManifestTable } from '../manifest/edit.ts';
+import { readManifest, type ManifestReadResult } from '../manifest/read-manifest.ts';
+import { MAX_LOG_FILE_BYTES, errorDetailWithOffset, fileSizeOf } from './files.ts';
 
 export interface RunReport {
   readonly rank: number;
   /** The tables of this sorted run, in key order. */
-  readonly tables: readonly PlacedTable[];
+  readonly tables: readonly ManifestTable[];
 }
 
 export interface ManifestReport {
@@ -19,7 +19,7 @@ export interface ManifestReport {
   readonly number: number;
   /** Why the manifest cannot be read at all. */
   readonly problem?: string;
-  readonly reading?: ManifestReading;
+  readonly reading?: ManifestReadResult;
   /** The result of applying the edits, up to the first that is corrupt or cannot be applied. */
   readonly contents?: ManifestContents;
   /** Set if one of the manifest's edits is inconsistent with the edits before it. Describes the inconsistency. */
@@ -31,19 +31,19 @@ export interface ManifestReport {
 export function inspectManifest(disk: Disk, number: number): ManifestReport {
   const path = manifestName(number);
   try {
-    const sizeBytes = sizeOf(disk, path) ?? 0;
+    const sizeBytes = fileSizeOf(disk, path) ?? 0;
     if (sizeBytes > MAX_LOG_FILE_BYTES)
       throw new DamageError(path, 0, `${sizeBytes} bytes is too large for a manifest`);
     const reading = readManifest(disk, path);
     const replayed = replay(reading);
-    return { path, number, reading, ...replayed, runs: runsOf(replayed.contents) };
+    return { path, number, reading, ...replayed, runs: sortedRunsOf(replayed.contents) };
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return { path, number, problem: placedFaultText(error), runs: [] };
+    return { path, number, problem: errorDetailWithOffset(error), runs: [] };
   }
 }
 
-function replay({ path, entries }: ManifestReading): Pick<ManifestReport, 'contents' | 'misfit'> {
+function replay({ path, entries }: ManifestReadResult): Pick<ManifestReport, 'contents' | 'misfit'> {
   const [snapshot] = entries;
   if (snapshot?.hashKeys === undefined) return {};
   let contents = emptyContents(snapshot.hashKeys);
@@ -59,8 +59,8 @@ function replay({ path, entries }: ManifestReading): Pick<ManifestReport, 'conte
 }
 
 /** Groups the tables into runs by rank: newest run first, and each run in key order. */
-export function runsOf(contents: ManifestContents | undefined): RunReport[] {
-  const byRank = new Map<number, PlacedTable[]>();
+export function sortedRunsOf(contents: ManifestContents | undefined): RunReport[] {
+  const byRank = new Map<number, ManifestTable[]>();
   for (const placed of contents?.tables.values() ?? []) {
     const run = byRank.get(placed.rank);
     if (run === undefined) byRank.set(placed.rank, [placed]);

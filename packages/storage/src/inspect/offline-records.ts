@@ -7,8 +7,8 @@ import { MergeCursor } from '../read/merge-cursor.ts';
 import { runCursor } from '../read/snapshot.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
-import type { TableShelf } from '../version/table-shelf.ts';
-import { type OpenPorts, withRecovered } from './would-open.ts';
+import type { VersionSet } from '../version/version-set.ts';
+import { type DryRunPorts, withDryRunRecovery } from './dry-run-recovery.ts';
 
 const KEPT_BLOCK_BYTES: number = 32 * 1024 * 1024;
 
@@ -20,11 +20,11 @@ export interface OfflineRecords {
 }
 
 /** Throws the error that startup would throw. The records are valid until `work` returns. */
-export function withOfflineRecords<T>(ports: OpenPorts, work: (records: OfflineRecords) => T): T {
-  return withRecovered(ports, DEFAULT_ENGINE_OPTIONS, ({ memtables, file }, shelf) => {
+export function withOfflineRecords<T>(ports: DryRunPorts, work: (records: OfflineRecords) => T): T {
+  return withDryRunRecovery(ports, DEFAULT_ENGINE_OPTIONS, ({ memtables, file }, versionSet) => {
     const { memtable } = memtables.active;
-    const blocks = new RecentBlocks(shelf, ports.compressor);
-    const runs = (): Cursor[] => shelf.current.runs.map((run) => runCursor(run, blocks));
+    const blocks = new RecentBlocks(versionSet, ports.compressor);
+    const runs = (): Cursor[] => versionSet.current.runs.map((run) => runCursor(run, blocks));
     return work({
       logVersion: file.version,
       open: () => new MergeCursor([new MemtableCursor(memtable), ...runs()]),
@@ -34,13 +34,13 @@ export function withOfflineRecords<T>(ports: OpenPorts, work: (records: OfflineR
 
 /** Loads blocks on demand, and keeps the latest ones. A block is never overwritten. */
 class RecentBlocks implements BlockSource {
-  readonly #shelf: TableShelf;
+  readonly #versionSet: VersionSet;
   readonly #compressor: Compressor;
   readonly #kept = new Map<string, Uint8Array>();
   #keptBytes = 0;
 
-  constructor(shelf: TableShelf, compressor: Compressor) {
-    this.#shelf = shelf;
+  constructor(versionSet: VersionSet, compressor: Compressor) {
+    this.#versionSet = versionSet;
     this.#compressor = compressor;
   }
 
@@ -48,7 +48,7 @@ class RecentBlocks implements BlockSource {
     const name = `${owner.number} ${handle.offset}`;
     const kept = this.#kept.get(name);
     if (kept !== undefined) return kept;
-    const block = readBlockNow(this.#shelf.prepare(owner.number).file, owner, handle, this.#compressor);
+    const block = readBlockNow(this.#versionSet.prepare(owner.number).file, owner, handle, this.#compressor);
     if (this.#keptBytes > KEPT_BLOCK_BYTES) {
       this.#kept.clear();
       this.#keptBytes = 0;

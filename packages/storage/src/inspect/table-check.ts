@@ -5,21 +5,21 @@
  * keys must ascend and match the index, and the records must decode. A Bloom filter must have no false negatives.
  * Damage is recorded, and the check continues with the next block.
  */
-import { compareBytes, wordsOf } from '@torc/base/bytes';
+import { compareBytes, dataViewOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
-import { filterIsSound, filterMayContain } from '../filter/bloom.ts';
+import { isValidFilter, filterMayContain } from '../filter/bloom.ts';
 import type { KeyRange } from '../key.ts';
 import { type HashKeys, storedKeyHash } from '../key-hash.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import { rangeOfTable, tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
-import { addFacts, noFacts, type TableFacts } from '../sstable/table-facts.ts';
+import { addEntryStats, emptyTableStats, type TableStats } from '../sstable/table-stats.ts';
 import { BLOCK_DATA, BLOCK_FILTER, TABLE_HEADER_BYTES } from '../sstable/table-format.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
-import { faultText } from './files.ts';
-import { decodeOrSay } from './shown-entry.ts';
-import { StrictBlock } from './strict-block.ts';
+import { errorDetail } from './files.ts';
+import { decodeRecordOrError } from './display-entry.ts';
+import { BlockValidator } from './block-validator.ts';
 
 /** A block that failed a check, and the range of keys that it may have held. */
 export interface DamagedBlock {
@@ -37,8 +37,8 @@ export class TableCheck {
   readonly #table: Table;
   readonly #compressor: Compressor;
   readonly #hashKeys: HashKeys | undefined;
-  readonly #block = new StrictBlock();
-  readonly #facts: TableFacts = noFacts();
+  readonly #block = new BlockValidator();
+  readonly #stats: TableStats = emptyTableStats();
   #dataBlocks = 0;
   /** Key hashes of the current index partition. Incomplete if one of its blocks is damaged. */
   #hashes: number[] = [];
@@ -74,7 +74,7 @@ export class TableCheck {
   disagreements(): string[] {
     if (this.damaged.length + this.unreadable.length > 0) return [];
     const { meta } = this.#table;
-    const found: Partial<TableMeta> = { ...this.#facts, blocks: this.#dataBlocks };
+    const found: Partial<TableMeta> = { ...this.#stats, blocks: this.#dataBlocks };
     const wrong = Object.entries(found)
       .filter(([name, value]) => meta[name as keyof TableMeta] !== value)
       .map(([name, value]) => `${name}: recorded as ${String(meta[name as keyof TableMeta])}, but is ${String(value)}`);
@@ -91,7 +91,7 @@ export class TableCheck {
     } catch (error) {
       if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
       const offset = error instanceof DamageError ? error.offset : 0;
-      this.#note(error, { offset, detail: `footer: ${faultText(error)}`, range: rangeOfTable(this.#table) });
+      this.#note(error, { offset, detail: `footer: ${errorDetail(error)}`, range: rangeOfTable(this.#table) });
     }
   }
 
@@ -122,13 +122,13 @@ export class TableCheck {
     this.#dataBlocks += 1;
     const hashesBefore = this.#hashes.length;
     const { entry, keyBytes } = this.#block;
-    const words = wordsOf(bytes);
+    const words = dataViewOf(bytes);
     const problem = this.#block.walk(bytes, () => {
       const { keyEnd } = this.#block;
       if (!isIn(range, keyBytes, keyEnd)) return 'a key is outside the range that the index gives for its block';
-      const record = decodeOrSay(bytes, entry.recordStart, entry.recordEnd);
+      const record = decodeRecordOrError(bytes, entry.recordStart, entry.recordEnd);
       if (typeof record === 'string') return record;
-      addFacts(this.#facts, keyEnd, words, entry.recordStart, entry.recordEnd);
+      addEntryStats(this.#stats, keyEnd, words, entry.recordStart, entry.recordEnd);
       this.#firstKey ??= keyBytes.slice(0, keyEnd);
       if (this.#hashKeys !== undefined) this.#hashes.push(storedKeyHash(keyBytes, 0, keyEnd, this.#hashKeys));
       return undefined;
@@ -139,7 +139,7 @@ export class TableCheck {
   }
 
   #problemOfFilter(bytes: Uint8Array): string | undefined {
-    if (!filterIsSound(bytes, 0, bytes.length)) return 'malformed Bloom filter';
+    if (!isValidFilter(bytes, 0, bytes.length)) return 'malformed Bloom filter';
     for (const hash of this.#hashes) {
       if (!filterMayContain(bytes, 0, bytes.length, hash)) return 'a Bloom filter rules out a key that is in the table';
     }
@@ -159,7 +159,7 @@ const BLOCK_NAMES = ['', 'data block', 'filter block', 'index block', 'top index
 
 /** Describes a damaged block: its type, the problem, and the range of keys that it may have held. */
 export function describeDamage({ offset, type, range }: TableBlock, error: DamageError | DiskError): DamagedBlock {
-  return { offset, detail: `${BLOCK_NAMES[type] as string}: ${faultText(error)}`, range };
+  return { offset, detail: `${BLOCK_NAMES[type] as string}: ${errorDetail(error)}`, range };
 }
 
 function isIn({ from, to }: KeyRange, key: Uint8Array, end: number): boolean {

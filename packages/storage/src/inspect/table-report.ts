@@ -6,15 +6,15 @@ import { tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { BLOCK_DATA, BLOCK_FILTER, BLOCK_TRAILER_BYTES } from '../sstable/table-format.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { Table } from '../sstable/table.ts';
-import { placedFaultText } from './files.ts';
+import { errorDetailWithOffset } from './files.ts';
 import { reportFilters, type FilterReport } from './filter-report.ts';
 import type { InspectOptions, InspectPorts } from './inspect-ports.ts';
-import { showEntry, type ShownEntry } from './shown-entry.ts';
-import { StrictBlock } from './strict-block.ts';
+import { toDisplayEntry, type DisplayEntry } from './display-entry.ts';
+import { BlockValidator } from './block-validator.ts';
 import { type DamagedBlock, describeDamage } from './table-check.ts';
 import type { HashKeys } from '../key-hash.ts';
 
-export interface CodecShare {
+export interface CodecTotals {
   readonly codec: number;
   blocks: number;
   storedBytes: number;
@@ -25,11 +25,11 @@ export interface CodecShare {
  * Totals for the data blocks that the inspection read. It reads either all of the table's data blocks or an evenly
  * spaced sample.
  */
-export interface DataReport {
+export interface DataBlockReport {
   blocks: number;
   entries: number;
   restarts: number;
-  readonly codecs: CodecShare[];
+  readonly codecs: CodecTotals[];
 }
 
 export interface TableReport {
@@ -44,11 +44,11 @@ export interface TableReport {
    * `meta.indexBytes`.
    */
   readonly topIndexBytes?: number;
-  readonly data?: DataReport;
+  readonly data?: DataBlockReport;
   readonly filter?: FilterReport;
   /** Damage found in the blocks that were read. Use fsck for a complete check. */
   readonly damaged: readonly DamagedBlock[];
-  readonly entries: readonly ShownEntry[];
+  readonly entries: readonly DisplayEntry[];
 }
 
 /**
@@ -71,7 +71,7 @@ export function inspectTable(
     }
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return { path, number, problem: placedFaultText(error), damaged: [], entries: [] };
+    return { path, number, problem: errorDetailWithOffset(error), damaged: [], entries: [] };
   }
 }
 
@@ -79,11 +79,11 @@ class TableInspection {
   readonly #ports: InspectPorts;
   readonly #table: Table;
   readonly #options: InspectOptions;
-  readonly #data: DataReport = { blocks: 0, entries: 0, restarts: 0, codecs: [] };
+  readonly #data: DataBlockReport = { blocks: 0, entries: 0, restarts: 0, codecs: [] };
   readonly #filters: TableBlock[] = [];
   readonly #damaged: DamagedBlock[] = [];
-  readonly #entries: ShownEntry[] = [];
-  readonly #block = new StrictBlock();
+  readonly #entries: DisplayEntry[] = [];
+  readonly #block = new BlockValidator();
 
   constructor(ports: InspectPorts, table: Table, options: InspectOptions) {
     this.#ports = ports;
@@ -140,7 +140,7 @@ class TableInspection {
     if (this.#entries.length >= this.#options.entries) return;
     const { keyBytes, keyEnd, entry } = this.#block;
     const range = [entry.recordStart, entry.recordEnd] as const;
-    this.#entries.push(showEntry(offset, keyBytes.slice(0, keyEnd), bytes, range));
+    this.#entries.push(toDisplayEntry(offset, keyBytes.slice(0, keyEnd), bytes, range));
   }
 
   #count({ offset, storedBytes }: TableBlock, bytes: Uint8Array): void {

@@ -20,26 +20,26 @@ import {
   type InputTable,
   type OutputFile,
 } from './job-codec.ts';
-import { JobPace } from './job-pace.ts';
-import { type TableParts, withKnown, type WorkerParts } from './job-parts.ts';
+import { JobThrottle } from './job-throttle.ts';
+import { type TableJobResources, withKeyFilter, type WorkerResources } from './job-resources.ts';
 import { NewerTables } from './newer-tables.ts';
-import { publishTables, temporaryTable } from './publish-table.ts';
+import { publishTables, temporaryTableName } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
 
 /** Bytes merged between checks for abort and rate limit. */
 const PIECE_BYTES = 512 * 1024;
 
 export async function compactJob(
-  ports: WorkerParts,
+  ports: WorkerResources,
   input: Uint8Array,
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<CompactJob>(input);
-  const pace = new JobPace(ports.clock, shared[0] as SharedArrayBuffer, true);
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, true);
   const runs = job.runs.map(({ tables }) => new InputRun(ports, tables, job.range.from));
   const newer = new NewerTables(ports, job.newer, job.settings);
   try {
-    return encodeJob(await merge(withKnown(ports, shared[1]), job, pace, runs, newer));
+    return encodeJob(await merge(withKeyFilter(ports, shared[1]), job, pace, runs, newer));
   } finally {
     newer.close();
     for (const run of runs) run.close();
@@ -49,11 +49,11 @@ export async function compactJob(
 /** Reads one of the sorted runs that the compaction merges. It keeps only one table open at a time. */
 class InputRun {
   readonly cursor: RunCursor;
-  readonly #ports: WorkerParts;
+  readonly #ports: WorkerResources;
   #table: Table | undefined;
   #reader: ReadAhead | undefined;
 
-  constructor(ports: WorkerParts, tables: readonly InputTable[], from: Uint8Array) {
+  constructor(ports: WorkerResources, tables: readonly InputTable[], from: Uint8Array) {
     this.#ports = ports;
     this.cursor = new RunCursor(tables.map((one) => ({ ...one, open: () => this.#open(one, from) })));
   }
@@ -66,10 +66,10 @@ class InputRun {
   }
 
   #open({ number, holes }: InputTable, from: Uint8Array): Cursor {
-    const { disk, compressor, probe, pieces } = this.#ports;
+    const { disk, compressor, probe, bufferPool } = this.#ports;
     this.close();
     this.#table = Table.open(disk, tableName(number), number, compressor);
-    this.#reader = new ReadAhead(this.#table, compressor, probe, pieces);
+    this.#reader = new ReadAhead(this.#table, compressor, probe, bufferPool);
     const cursor = new TableCursor(this.#table, this.#reader, holes);
     // `holes` are key ranges that have already been compacted or dropped from this table, and their entries must be
     // filtered out. Skip the filter if all of these ranges end before the range being compacted now. That is the case
@@ -82,9 +82,9 @@ class InputRun {
 const NO_KEY = new Uint8Array(0);
 
 async function merge(
-  ports: TableParts,
+  ports: TableJobResources,
   job: CompactJob,
-  pace: JobPace,
+  pace: JobThrottle,
   inputs: readonly InputRun[],
   newer: NewerTables,
 ): Promise<CompactResult> {
@@ -96,19 +96,19 @@ async function merge(
     for (let progress = work.step(PIECE_BYTES); progress !== 'done'; progress = work.step(PIECE_BYTES)) {
       assert(progress === 'more', 'a compaction job must load its own blocks');
       requireRoom(ports, job);
-      await pace.worked(PIECE_BYTES);
+      await pace.throttle(PIECE_BYTES);
     }
     output.finish();
     publishTables(ports.disk, ports.probe, used);
   } catch (error) {
     output.abandon();
-    removeIfPossible(ports.disk, used.map(temporaryTable));
+    removeIfPossible(ports.disk, used.map(temporaryTableName));
     throw error;
   }
   return {
     metas: output.finished,
     bytesIn: work.bytesIn,
-    droppedValues: work.forgottenValues,
+    droppedValues: work.purgedKeys,
   };
 }
 
@@ -116,15 +116,15 @@ async function merge(
  * Fails the compaction if free disk space has fallen below the amount reserved for the commit log and for flushes.
  * Those have priority, because a compaction can be postponed and client writes cannot.
  */
-function requireRoom({ disk }: WorkerParts, { keepFreeBytes }: CompactJob): void {
+function requireRoom({ disk }: WorkerResources, { keepFreeBytes }: CompactJob): void {
   if (disk.freeBytes() >= keepFreeBytes) return;
   throw new DiskError('full', '', 'compaction stopped: the remaining disk space is reserved for the commit log');
 }
 
-function begin(ports: TableParts, job: CompactJob, used: number[]): TableWriter {
+function begin(ports: TableJobResources, job: CompactJob, used: number[]): TableWriter {
   // `job.outputs` always has an unused element, because the engine reserves as many output files as the compaction
-  // could possibly need (`mostOutputs`).
+  // could possibly need (`maxOutputs`).
   const file = job.outputs[used.length] as OutputFile;
   used.push(file.number);
-  return new TableWriter(ports, { ...file, path: temporaryTable(file.number) }, job.settings);
+  return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
 }

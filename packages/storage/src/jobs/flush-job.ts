@@ -2,17 +2,17 @@
  * The flush job, run in the worker. It writes a frozen memtable in key order to one table, or to several if disk space
  * is short. The memtable's chunks are read-only by then, and are shared instead of copied.
  */
-import { chunkOf, offsetOf, prefetch } from '../memtable/arena.ts';
+import { chunkOf, offsetOf, prefetchEntries } from '../memtable/arena.ts';
 import { ENTRY_HEAD_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
 import { SplitOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import { withKnown, type TableParts, type WorkerParts } from './job-parts.ts';
+import { withKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
 import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
 import { removeIfPossible } from '../remove-files.ts';
-import { JobPace } from './job-pace.ts';
+import { JobThrottle } from './job-throttle.ts';
 import { sortedRefs } from './sorted-entries.ts';
-import { publishTables, temporaryTable } from './publish-table.ts';
+import { publishTables, temporaryTableName } from './publish-table.ts';
 
 /** The flush job checks whether it has been aborted each time it has written this many bytes. */
 const PIECE_BYTES = 1024 * 1024;
@@ -20,23 +20,23 @@ const PIECE_BYTES = 1024 * 1024;
 const PREFETCH_ENTRIES = 64;
 
 export async function flushJob(
-  ports: WorkerParts,
+  ports: WorkerResources,
   input: Uint8Array,
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<FlushJob>(input);
-  const [control, known, ...buffers] = shared;
+  const [control, keyFilter, ...buffers] = shared;
   const chunks = buffers.map((buffer) => new Uint8Array(buffer));
-  const pace = new JobPace(ports.clock, control as SharedArrayBuffer, false);
+  const pace = new JobThrottle(ports.clock, control as SharedArrayBuffer, false);
   const refs = sortedRefs(chunks, job.filled, job.entries);
-  const result: FlushResult = { metas: await write(withKnown(ports, known), job, pace, chunks, refs) };
+  const result: FlushResult = { metas: await write(withKeyFilter(ports, keyFilter), job, pace, chunks, refs) };
   return encodeJob(result);
 }
 
 async function write(
-  ports: TableParts,
+  ports: TableJobResources,
   job: FlushJob,
-  pace: JobPace,
+  pace: JobThrottle,
   chunks: readonly Uint8Array[],
   refs: Int32Array,
 ): Promise<readonly TableMeta[]> {
@@ -44,19 +44,19 @@ async function write(
   const output = new SplitOutput(() => {
     const file = job.outputs[used.length] as OutputFile;
     used.push(file.number);
-    return new TableWriter(ports, { ...file, path: temporaryTable(file.number) }, job.settings);
+    return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
   }, job.targetBytes ?? Number.POSITIVE_INFINITY);
   try {
     for (let at = 0; at < refs.length; ) {
       at = addPiece(output, chunks, refs, at);
-      if (at < refs.length) await pace.worked(PIECE_BYTES);
+      if (at < refs.length) await pace.throttle(PIECE_BYTES);
     }
     output.finish();
     if (used.length > 0) publishTables(ports.disk, ports.probe, used);
     return output.finished;
   } catch (error) {
     output.abandon();
-    removeIfPossible(ports.disk, used.map(temporaryTable));
+    removeIfPossible(ports.disk, used.map(temporaryTableName));
     throw error;
   }
 }
@@ -65,7 +65,7 @@ async function write(
 function addPiece(output: SplitOutput, chunks: readonly Uint8Array[], refs: Int32Array, from: number): number {
   let at = from;
   for (let bytes = 0; at < refs.length && bytes < PIECE_BYTES; at += 1) {
-    if (at % PREFETCH_ENTRIES === 0) prefetch(chunks, refs, at, Math.min(refs.length, at + PREFETCH_ENTRIES));
+    if (at % PREFETCH_ENTRIES === 0) prefetchEntries(chunks, refs, at, Math.min(refs.length, at + PREFETCH_ENTRIES));
     bytes += addEntry(output, chunks, refs[at] as number);
   }
   return at;

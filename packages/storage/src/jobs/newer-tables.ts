@@ -6,7 +6,7 @@ import { compareBytes } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import { type HashKeys, storedKeyHash } from '../key-hash.ts';
-import { readBlockNow, type TypedHandle } from '../sstable/block-io.ts';
+import { readBlockNow, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { tableName } from '../sstable/names.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
@@ -31,7 +31,7 @@ export class NewerTables {
   /** Whether a newer table has a record of the key, which hides all older ones. */
   covers(key: Uint8Array, start: number, end: number): boolean {
     if (this.#runs.length === 0) return false;
-    const lookup = this.#lookup.aim(key, start, end, storedKeyHash(key, start, end, this.#secret));
+    const lookup = this.#lookup.pointAt(key, start, end, storedKeyHash(key, start, end, this.#secret));
     return this.#runs.some((run) => run.covers(lookup));
   }
 
@@ -95,7 +95,7 @@ class LastBlocks implements BlockSource {
     this.#compressor = compressor;
   }
 
-  peek(owner: BlockOwner, handle: TypedHandle): Uint8Array {
+  peek(owner: BlockOwner, handle: TypedBlockHandle): Uint8Array {
     const { offset, type = BLOCK_DATA } = handle;
     const last = this.#last.get(type);
     if (last?.offset === offset) return last.block;

@@ -4,11 +4,11 @@ import type { Probe } from '@torc/base/ports/probe';
 import { TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { tableName } from '../sstable/names.ts';
 
-export function temporaryTable(number: number): string {
+export function temporaryTableName(number: number): string {
   return tableName(number) + TEMPORARY_SUFFIX;
 }
 
 export function publishTables(disk: Disk, probe: Probe, numbers: readonly number[]): void {
-  for (const number of numbers) disk.rename(temporaryTable(number), tableName(number));
+  for (const number of numbers) disk.rename(temporaryTableName(number), tableName(number));
   if (!probe.planted('table-directory-not-synced')) disk.syncDirectory('');
 }

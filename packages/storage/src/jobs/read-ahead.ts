@@ -5,9 +5,9 @@
 import { DamageError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Probe } from '@torc/base/ports/probe';
-import { checkBlock, readBlockNow, type TypedHandle } from '../sstable/block-io.ts';
+import { checkBlock, readBlockNow, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
-import { PIECE_BYTES, type PieceMemory } from '../sstable/piece-memory.ts';
+import { IO_BUFFER_BYTES, type IoBufferPool } from '../sstable/io-buffer-pool.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 
@@ -20,15 +20,15 @@ export class ReadAhead implements BlockSource {
   readonly #table: Table;
   readonly #compressor: Compressor;
   readonly #skipsChecks: boolean;
-  readonly #room = new Uint8Array(ROOM_BYTES);
-  readonly #pieces: PieceMemory;
+  readonly #scratch = new Uint8Array(ROOM_BYTES);
+  readonly #bufferPool: IoBufferPool;
   #memory: Uint8Array | undefined;
   #window: Uint8Array = NO_BYTES;
   #windowAt = 0;
 
-  constructor(table: Table, compressor: Compressor, probe: Probe, pieces: PieceMemory) {
+  constructor(table: Table, compressor: Compressor, probe: Probe, bufferPool: IoBufferPool) {
     this.#table = table;
-    this.#pieces = pieces;
+    this.#bufferPool = bufferPool;
     this.#compressor = compressor;
     this.#skipsChecks = probe.planted('block-checksum-skipped');
   }
@@ -39,15 +39,15 @@ export class ReadAhead implements BlockSource {
 
   /** Returns the read buffer to the pool. Blocks returned earlier must not be used afterwards. */
   release(): void {
-    if (this.#memory !== undefined) this.#pieces.give(this.#memory);
+    if (this.#memory !== undefined) this.#bufferPool.give(this.#memory);
     this.#memory = undefined;
     this.#window = NO_BYTES;
   }
 
-  #read(owner: BlockOwner, handle: TypedHandle): Uint8Array {
+  #read(owner: BlockOwner, handle: TypedBlockHandle): Uint8Array {
     // Bypass the read-ahead buffer for index blocks and oversized blocks. An index is stored after its data blocks, so
     // moving the buffer to the index and back would read the table twice.
-    if (handle.type !== BLOCK_DATA || handle.storedBytes > PIECE_BYTES) {
+    if (handle.type !== BLOCK_DATA || handle.storedBytes > IO_BUFFER_BYTES) {
       return readBlockNow(this.#table.file, owner, handle, this.#compressor);
     }
     if (handle.offset < this.#windowAt || handle.offset + handle.storedBytes > this.#windowAt + this.#window.length) {
@@ -55,12 +55,12 @@ export class ReadAhead implements BlockSource {
     }
     const start = handle.offset - this.#windowAt;
     const end = Math.min(start + handle.storedBytes, this.#window.length);
-    return checkBlock(this.#window, start, end, owner, handle, this.#compressor, this.#room);
+    return checkBlock(this.#window, start, end, owner, handle, this.#compressor, this.#scratch);
   }
 
   #refill(offset: number): void {
-    this.#memory ??= this.#pieces.take();
-    this.#window = this.#memory.subarray(0, this.#table.file.readNow(this.#memory, 0, PIECE_BYTES, offset));
+    this.#memory ??= this.#bufferPool.take();
+    this.#window = this.#memory.subarray(0, this.#table.file.readNow(this.#memory, 0, IO_BUFFER_BYTES, offset));
     this.#windowAt = offset;
   }
 

@@ -14,12 +14,12 @@ import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import { RECEIVED, ReceivedRun } from './received-run.ts';
-import { areAllStored, decodeSlice, type Slice } from './slice.ts';
+import { RECEIVED_TABLE_LABEL, ReceivedRunCursor } from './received-run-cursor.ts';
+import { areAllUncompressed, decodeSlice, type TransferSlice } from './transfer-slice.ts';
 import { isInRanges } from '../version/version.ts';
 import { decodeJob, encodeJob, type OutputFile } from './job-codec.ts';
-import { publishTables, temporaryTable } from './publish-table.ts';
-import type { TableParts } from './job-parts.ts';
+import { publishTables, temporaryTableName } from './publish-table.ts';
+import type { TableJobResources } from './job-resources.ts';
 
 /**
  * Maximum amount of received data that the job buffers before merging it. The limit fits a few blocks of the maximum
@@ -28,7 +28,7 @@ import type { TableParts } from './job-parts.ts';
 const MAX_HELD_BYTES = 256 * 1024 * 1024;
 
 /** A merge rule that keeps every record, including tombstones and expired values. */
-const AS_IT_COMES = { atBottom: true, horizon: 0, wallMs: 0 };
+const KEEP_ALL_RECORDS = { atBottom: true, horizon: 0, wallMs: 0 };
 
 export interface ReceiveJob {
   /**
@@ -68,10 +68,10 @@ export function encodeReceiveJob(job: ReceiveJob, slice: Uint8Array): Uint8Array
   return input;
 }
 
-export class Receptions {
-  readonly #open = new Map<number, Reception>();
+export class IncomingTransfers {
+  readonly #open = new Map<number, IncomingTransfer>();
 
-  run(parts: TableParts, input: Uint8Array, room: SharedArrayBuffer | undefined): Uint8Array {
+  run(parts: TableJobResources, input: Uint8Array, room: SharedArrayBuffer | undefined): Uint8Array {
     const sliceAt = 4 + readU32(input, 0);
     const job = decodeJob<ReceiveJob>(input.subarray(4, sliceAt));
     let reception = this.#open.get(job.id);
@@ -84,7 +84,7 @@ export class Receptions {
       const slice = decodeSlice(
         room === undefined ? input.subarray(sliceAt) : new Uint8Array(room, 0, job.sharedBytes),
       );
-      if (job.step === 'first') reception = new Reception(parts, job, slice.sources);
+      if (job.step === 'first') reception = new IncomingTransfer(parts, job, slice.sources);
       if (reception === undefined)
         throw new ExecutorError('cannot continue receiving a table: the worker has no state for this table transfer');
       const result = reception.take(job, slice);
@@ -97,9 +97,9 @@ export class Receptions {
   }
 }
 
-class Reception {
-  readonly #parts: TableParts;
-  readonly #sources: readonly ReceivedRun[];
+class IncomingTransfer {
+  readonly #parts: TableJobResources;
+  readonly #sources: readonly ReceivedRunCursor[];
   readonly #merge: TableMerge;
   readonly #used: number[] = [];
   readonly #metas: TableMeta[] = [];
@@ -108,14 +108,14 @@ class Reception {
   #skipsCodec = false;
   #hasTypes = false;
 
-  constructor(parts: TableParts, job: ReceiveJob, sources: number) {
+  constructor(parts: TableJobResources, job: ReceiveJob, sources: number) {
     this.#parts = parts;
     this.#job = job;
-    this.#sources = Array.from({ length: sources }, () => new ReceivedRun(parts.compressor));
-    this.#merge = new TableMerge(new MergeCursor(this.#sources), this, AS_IT_COMES);
+    this.#sources = Array.from({ length: sources }, () => new ReceivedRunCursor(parts.compressor));
+    this.#merge = new TableMerge(new MergeCursor(this.#sources), this, KEEP_ALL_RECORDS);
   }
 
-  take(job: ReceiveJob, { extents }: Slice): ReceiveResult {
+  take(job: ReceiveJob, { extents }: TransferSlice): ReceiveResult {
     const { disk, probe } = this.#parts;
     this.#job = job;
     if (disk.freeBytes() < job.keepFreeBytes)
@@ -125,16 +125,16 @@ class Reception {
         'cannot store the received table: the remaining disk space is reserved for the commit log',
       );
     for (const extent of extents) this.#sources[extent.source]?.add(extent);
-    this.#skipsCodec = areAllStored(extents);
+    this.#skipsCodec = areAllUncompressed(extents);
     // Finish a table only between slices (received messages). Each slice then starts at most one table, and needs only
     // one output file.
     if ((this.#table?.writtenBytes ?? 0) >= job.targetBytes) this.#finishTable();
     const isDone = this.#merge.step(Number.POSITIVE_INFINITY) === 'done';
     const isOutputUsed = this.#used.at(-1) === job.output.number;
     if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MAX_HELD_BYTES) {
-      throw new DamageError(RECEIVED, 0, 'the blocks of the table did not arrive in key order');
+      throw new DamageError(RECEIVED_TABLE_LABEL, 0, 'the blocks of the table did not arrive in key order');
     }
-    for (const source of this.#sources) source.leaveSlice();
+    for (const source of this.#sources) source.copyOutOfSlice();
     if (!isDone) return { isOutputUsed };
     this.#finishTable();
     publishTables(disk, probe, this.#used);
@@ -157,13 +157,13 @@ class Reception {
 
   abandon(): void {
     this.#table?.abandon();
-    removeIfPossible(this.#parts.disk, this.#used.map(temporaryTable));
+    removeIfPossible(this.#parts.disk, this.#used.map(temporaryTableName));
   }
 
   #beginTable(): TableWriter {
     const { output, settings } = this.#job;
     this.#used.push(output.number);
-    return new TableWriter(this.#parts, { ...output, path: temporaryTable(output.number) }, settings);
+    return new TableWriter(this.#parts, { ...output, path: temporaryTableName(output.number) }, settings);
   }
 
   #finishTable(): void {
@@ -171,7 +171,7 @@ class Reception {
     this.#table = undefined;
     if (meta === undefined) return;
     const isInside = [meta.firstKey, meta.lastKey].every((key) => isInRanges([this.#job.range], key, 0, key.length));
-    if (!isInside) throw new DamageError(RECEIVED, 0, 'the table has keys outside the transferred range');
+    if (!isInside) throw new DamageError(RECEIVED_TABLE_LABEL, 0, 'the table has keys outside the transferred range');
     this.#metas.push(meta);
   }
 }

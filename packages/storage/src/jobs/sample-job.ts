@@ -10,8 +10,8 @@ import { dataBlockAt, type TableBlock } from '../sstable/table-blocks.ts';
 import { Table } from '../sstable/table.ts';
 import { isInRanges } from '../version/version.ts';
 import { decodeJob, encodeJob, type InputTable, type SampleJob, type SampleResult } from './job-codec.ts';
-import { JobPace } from './job-pace.ts';
-import type { JobPorts } from './job-parts.ts';
+import { JobThrottle } from './job-throttle.ts';
+import type { JobPorts } from './job-resources.ts';
 import { NewerTables } from './newer-tables.ts';
 
 interface Entry {
@@ -25,7 +25,7 @@ export async function sampleJob(
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<SampleJob>(input);
-  const pace = new JobPace(ports.clock, shared[0] as SharedArrayBuffer, false);
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, false);
   const current: Entry[] = [];
   let [superseded, readBytes] = [0, 0];
   for (const [age, { tables }] of job.runs.entries()) {
@@ -34,7 +34,7 @@ export async function sampleJob(
       for (const table of tables) {
         for (const { entry, blockBytes } of sampleTable(ports, table, table.offsets)) {
           readBytes += blockBytes;
-          await pace.worked(blockBytes);
+          await pace.throttle(blockBytes);
           const { key } = entry;
           // Skip samples in key ranges that have already been compacted or dropped from this table (`holes`). The
           // compaction planner counts those ranges as garbage separately.

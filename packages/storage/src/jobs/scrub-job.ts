@@ -7,8 +7,8 @@ import { TableCheck } from '../inspect/table-check.ts';
 import { tableName } from '../sstable/names.ts';
 import { Table } from '../sstable/table.ts';
 import { decodeJob, encodeJob, type ScrubJob, type ScrubResult } from './job-codec.ts';
-import { JobPace } from './job-pace.ts';
-import type { JobPorts } from './job-parts.ts';
+import { JobThrottle } from './job-throttle.ts';
+import type { JobPorts } from './job-resources.ts';
 
 /** Number of bytes to scrub between checks of the abort flag and the rate limit. */
 const PIECE_BYTES = 128 * 1024;
@@ -19,7 +19,7 @@ export async function scrubJob(
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<ScrubJob>(input);
-  const pace = new JobPace(ports.clock, shared[0] as SharedArrayBuffer, true, job.bytesPerSecond);
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, true, job.bytesPerSecond);
   const table = openTable(ports, job);
   if (table instanceof DamageError) return encodeJob(allDamaged(table, job));
   try {
@@ -29,16 +29,16 @@ export async function scrubJob(
   }
 }
 
-async function scrub({ compressor }: JobPorts, job: ScrubJob, pace: JobPace, table: Table): Promise<ScrubResult> {
+async function scrub({ compressor }: JobPorts, job: ScrubJob, pace: JobThrottle, table: Table): Promise<ScrubResult> {
   const check = new TableCheck(table, compressor, job);
   let piece = 0;
   for (const bytes of check.steps()) {
     piece += bytes;
     if (piece < PIECE_BYTES) continue;
-    await pace.worked(piece);
+    await pace.throttle(piece);
     piece = 0;
   }
-  await pace.worked(piece);
+  await pace.throttle(piece);
   const { blocks, bytes, damaged, unreadable } = check;
   return { blocks, bytes, damaged, unreadable: unreadable.length };
 }

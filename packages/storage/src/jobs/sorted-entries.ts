@@ -6,7 +6,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
-import { chunkOf, FIRST_OFFSET, offsetOf, refOf } from '../memtable/arena.ts';
+import { chunkOf, FIRST_ENTRY_OFFSET, offsetOf, refOf } from '../memtable/arena.ts';
 import { ENTRY_HEAD_BYTES, entryBytes, entryIsDead, entryKeyBytes } from '../memtable/entry-layout.ts';
 
 /**
@@ -40,7 +40,7 @@ export function sortedRefs(chunks: readonly Uint8Array[], filled: readonly numbe
 
 function noteEntries(bytes: Uint8Array, chunk: number, end: number, rows: Int32Array, first: number): number {
   let row = first;
-  for (let at = FIRST_OFFSET; at < end; at += entryBytes(bytes, at)) {
+  for (let at = FIRST_ENTRY_OFFSET; at < end; at += entryBytes(bytes, at)) {
     if (entryIsDead(bytes, at)) continue;
     rows[row + POSITION] = readU32BigEndian(bytes, at + ENTRY_HEAD_BYTES + 2);
     rows[row + BUCKET] = readU32BigEndian(bytes, at + ENTRY_HEAD_BYTES) >>> 16;

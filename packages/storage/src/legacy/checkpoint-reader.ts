@@ -10,13 +10,13 @@ import { readEntries, type EntrySink } from '../commit-log/entry.ts';
 import {
   decodeFileHeader,
   FILE_HEADER_BYTES,
-  FRAME_END,
+  FRAME_TYPE_END,
   FRAME_HEADER_BYTES,
   frameBytes,
-  FRAME_COVER,
+  CHECKSUM_START_OFFSET,
   readFrame,
-  type ReadFileHeader,
-  type FrameFields,
+  type DecodedFileHeader,
+  type FrameHeader,
 } from '../commit-log/frame.ts';
 import { LogReader } from '../commit-log/log-reader.ts';
 import { checkpointName } from '../commit-log/names.ts';
@@ -33,7 +33,7 @@ export function readCheckpoint(disk: Disk, number: number, policy: DamagePolicy,
     new CheckpointReader(path, file, sink).run();
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
-    policy.meet(error, { toBytes: file.sizeBytes() });
+    policy.handle(error, { toBytes: file.sizeBytes() });
     salvageCheckpoint(disk, path, error.offset, sink);
   } finally {
     file.close();
@@ -61,17 +61,17 @@ class CheckpointReader {
     const header = decodeFileHeader(this.#bytes.subarray(0, Math.min(FILE_HEADER_BYTES, this.#size)), 'checkpoint');
     if (typeof header === 'string') throw new DamageError(this.#path, 0, header);
     this.#offset = FILE_HEADER_BYTES;
-    while (this.#frame(header).type !== FRAME_END);
+    while (this.#frame(header).type !== FRAME_TYPE_END);
     if (this.#offset !== this.#size) this.#damaged('bytes follow the end of the checkpoint');
   }
 
-  #frame({ seed, version }: ReadFileHeader): FrameFields {
+  #frame({ seed, version }: DecodedFileHeader): FrameHeader {
     if (this.#size - this.#offset < FRAME_HEADER_BYTES) this.#damaged('the checkpoint is truncated');
     this.#fill(0, FRAME_HEADER_BYTES);
     const length = frameBytes(readU32(this.#bytes, 4));
     if (length > this.#size - this.#offset) this.#damaged('invalid frame');
     this.#fill(FRAME_HEADER_BYTES, length);
-    const frame = readFrame(this.#bytes, 0, length, seed, FRAME_COVER, version);
+    const frame = readFrame(this.#bytes, 0, length, seed, CHECKSUM_START_OFFSET, version);
     if (frame === undefined || frame.batch !== this.#batch) this.#damaged('invalid frame');
     const payloadEnd = FRAME_HEADER_BYTES + frame.payloadBytes;
     if (!readEntries(this.#bytes, FRAME_HEADER_BYTES, payloadEnd, frame.entries, this.#sink)) {

@@ -6,10 +6,10 @@
  * (`InvariantError`) if a running engine created it, and corruption if it was read from a manifest file.
  */
 import { InvariantError } from '@torc/base/assert';
-import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { compareKeys, type KeyRange } from '../key.ts';
 import type { HashKeys } from '../key-hash.ts';
-import type { ManifestContents, PlacedTable, VersionEdit } from './edit.ts';
+import type { ManifestContents, ManifestTable, VersionEdit } from './edit.ts';
 
 const NO_PAIRS: ReadonlyMap<number, number> = new Map();
 
@@ -33,11 +33,15 @@ export function snapshotEdit(contents: ManifestContents): VersionEdit {
 }
 
 /** Creates the error to throw for an inconsistent edit. */
-export type EditFault = (detail: string) => Error;
+export type EditErrorFactory = (detail: string) => Error;
 
-const asBug: EditFault = (detail) => new InvariantError(`manifest: ${detail}`);
+const asBug: EditErrorFactory = (detail) => new InvariantError(`manifest: ${detail}`);
 
-export function applyEdit(contents: ManifestContents, edit: VersionEdit, fault: EditFault = asBug): ManifestContents {
+export function applyEdit(
+  contents: ManifestContents,
+  edit: VersionEdit,
+  fault: EditErrorFactory = asBug,
+): ManifestContents {
   const problem = problemOf(contents, edit);
   if (problem !== undefined) throw fault(problem);
   const counts = changedCounts(edit.counts ?? contents.counts, edit.countChanges);
@@ -61,17 +65,20 @@ export function applyEdit(contents: ManifestContents, edit: VersionEdit, fault: 
  * Returns a copy of the contents with a new `cleanEnd`, the position where the commit log ended at a clean shutdown.
  * Passing undefined removes that field.
  */
-export function withCleanEnd(contents: ManifestContents, cleanEnd: CleanEnd | undefined): ManifestContents {
+export function withShutdownMarker(
+  contents: ManifestContents,
+  cleanEnd: CleanShutdownMarker | undefined,
+): ManifestContents {
   const { cleanEnd: _, ...others } = contents;
   return { ...others, ...endField(cleanEnd) };
 }
 
-function endField(cleanEnd: CleanEnd | undefined): { readonly cleanEnd?: CleanEnd } {
+function endField(cleanEnd: CleanShutdownMarker | undefined): { readonly cleanEnd?: CleanShutdownMarker } {
   return cleanEnd === undefined ? {} : { cleanEnd };
 }
 
 /** Returns the part of an edit that can still be applied after an earlier edit was lost. Used only by salvage. */
-export function fittingEdit(contents: ManifestContents, edit: VersionEdit): VersionEdit {
+export function applicablePartOf(contents: ManifestContents, edit: VersionEdit): VersionEdit {
   const { removed = [], logFloor = 0, nextTable = 0 } = edit;
   return {
     ...edit,
@@ -81,7 +88,10 @@ export function fittingEdit(contents: ManifestContents, edit: VersionEdit): Vers
   };
 }
 
-function changedTables(tables: ReadonlyMap<number, PlacedTable>, edit: VersionEdit): ReadonlyMap<number, PlacedTable> {
+function changedTables(
+  tables: ReadonlyMap<number, ManifestTable>,
+  edit: VersionEdit,
+): ReadonlyMap<number, ManifestTable> {
   const { put = [], removed = [] } = edit;
   if (put.length === 0 && removed.length === 0) return tables;
   const changed = new Map(tables);

@@ -10,17 +10,22 @@ import type { HashKeys } from '../key-hash.ts';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { KeyRange } from '../key.ts';
-import { META_NUMBERS, type MetaNumbers } from '../sstable/table-meta.ts';
-import { STATE_END_BATCH, STATE_END_BYTES, STATE_END_CHECKSUM, STATE_END_SEGMENT } from '../state-names.ts';
-import type { PlacedTable, VersionEdit } from './edit.ts';
+import { NUMERIC_META_FIELDS, type NumericTableMeta } from '../sstable/table-meta.ts';
+import {
+  STATE_LOG_END_BATCH,
+  STATE_LOG_END_BYTES,
+  STATE_LOG_END_CHECKSUM,
+  STATE_LOG_END_SEGMENT,
+} from '../state-variable-ids.ts';
+import type { ManifestTable, VersionEdit } from './edit.ts';
 
 export const TAG_HASH_KEYS = 1;
-export const TAG_PUT = 2;
-export const TAG_REMOVED = 3;
+export const TAG_PUT_TABLE = 2;
+export const TAG_REMOVE_TABLE = 3;
 export const TAG_LOG_FLOOR = 4;
 export const TAG_STATE = 5;
-export const TAG_COUNTS = 6;
-export const TAG_COUNT_CHANGES = 7;
+export const TAG_KEY_COUNTS = 6;
+export const TAG_KEY_COUNT_CHANGES = 7;
 export const TAG_NEXT_TABLE = 8;
 
 /**
@@ -45,11 +50,11 @@ export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: HashKe
     into.u32(hashKeys.hashKey1);
   }
   for (const table of edit.put ?? []) {
-    item(TAG_PUT);
-    writePlaced(into, table);
+    item(TAG_PUT_TABLE);
+    writeTable(into, table);
   }
   for (const number of edit.removed ?? []) {
-    item(TAG_REMOVED);
+    item(TAG_REMOVE_TABLE);
     into.varint(number);
   }
   for (const [tag, value] of [
@@ -62,8 +67,8 @@ export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: HashKe
   }
   for (const [tag, pairs] of [
     [TAG_STATE, stateWithEnd(edit)],
-    [TAG_COUNTS, edit.counts],
-    [TAG_COUNT_CHANGES, edit.countChanges],
+    [TAG_KEY_COUNTS, edit.counts],
+    [TAG_KEY_COUNT_CHANGES, edit.countChanges],
   ] as const) {
     if (pairs === undefined) continue;
     item(tag);
@@ -72,9 +77,9 @@ export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: HashKe
   return items;
 }
 
-function writePlaced(into: ByteWriter, { rank, meta, holes, damaged }: PlacedTable): void {
+function writeTable(into: ByteWriter, { rank, meta, holes, damaged }: ManifestTable): void {
   into.varint(rank);
-  for (const name of META_NUMBERS) into.varint(meta[name]);
+  for (const name of NUMERIC_META_FIELDS) into.varint(meta[name]);
   writeKey(into, meta.firstKey);
   writeKey(into, meta.lastKey);
   writeRanges(into, holes);
@@ -119,7 +124,7 @@ export function readEdit(bytes: Uint8Array, start: number, end: number, items: n
 
 /** Accumulates the items of an edit during decoding. */
 class SeenItems {
-  readonly put: PlacedTable[] = [];
+  readonly put: ManifestTable[] = [];
   readonly removed: number[] = [];
   readonly #once = new Map<number, number | ReadonlyMap<number, number> | HashKeys>();
 
@@ -135,8 +140,8 @@ class SeenItems {
       ...(this.removed.length === 0 ? {} : { removed: this.removed }),
       ...this.#field('logFloor', TAG_LOG_FLOOR),
       ...splitState(this.#once.get(TAG_STATE) as ReadonlyMap<number, number> | undefined),
-      ...this.#field('counts', TAG_COUNTS),
-      ...this.#field('countChanges', TAG_COUNT_CHANGES),
+      ...this.#field('counts', TAG_KEY_COUNTS),
+      ...this.#field('countChanges', TAG_KEY_COUNT_CHANGES),
       ...this.#field('nextTable', TAG_NEXT_TABLE),
     };
     return { edit, ...(hashKeys === undefined ? {} : { hashKeys }) };
@@ -153,29 +158,29 @@ function readItem(reader: ByteReader, seen: SeenItems): void {
   switch (tag) {
     case TAG_HASH_KEYS:
       return seen.once(tag, { hashKey0: reader.u32() | 0, hashKey1: reader.u32() | 0 });
-    case TAG_PUT:
-      seen.put.push(readPlaced(reader));
+    case TAG_PUT_TABLE:
+      seen.put.push(readTable(reader));
       return;
-    case TAG_REMOVED:
+    case TAG_REMOVE_TABLE:
       seen.removed.push(reader.varint());
       return;
     case TAG_LOG_FLOOR:
     case TAG_NEXT_TABLE:
       return seen.once(tag, reader.varint());
     case TAG_STATE:
-    case TAG_COUNTS:
-    case TAG_COUNT_CHANGES:
+    case TAG_KEY_COUNTS:
+    case TAG_KEY_COUNT_CHANGES:
       return seen.once(tag, readPairs(reader));
     default:
       throw new CodecError(`unknown item tag ${tag}, possibly written by a later release`);
   }
 }
 
-function readPlaced(reader: ByteReader): PlacedTable {
+function readTable(reader: ByteReader): ManifestTable {
   const rank = reader.varint();
-  const numbers: Partial<MetaNumbers> = {};
-  for (const name of META_NUMBERS) numbers[name] = reader.varint();
-  const meta = { ...(numbers as MetaNumbers), firstKey: readKey(reader), lastKey: readKey(reader) };
+  const numbers: Partial<NumericTableMeta> = {};
+  for (const name of NUMERIC_META_FIELDS) numbers[name] = reader.varint();
+  const meta = { ...(numbers as NumericTableMeta), firstKey: readKey(reader), lastKey: readKey(reader) };
   return { rank, meta, holes: readRanges(reader), damaged: readRanges(reader) };
 }
 
@@ -234,24 +239,25 @@ function stateWithEnd({ state, cleanEnd }: VersionEdit): ReadonlyMap<number, num
   const { segment, endBytes, nextBatch, checksum } = cleanEnd;
   return new Map([
     ...state,
-    [STATE_END_SEGMENT, segment],
-    [STATE_END_BYTES, endBytes],
-    [STATE_END_BATCH, nextBatch],
-    [STATE_END_CHECKSUM, checksum],
+    [STATE_LOG_END_SEGMENT, segment],
+    [STATE_LOG_END_BYTES, endBytes],
+    [STATE_LOG_END_BATCH, nextBatch],
+    [STATE_LOG_END_CHECKSUM, checksum],
   ]);
 }
 
 /** The inverse of `stateWithEnd`. */
 function splitState(pairs: ReadonlyMap<number, number> | undefined): Pick<VersionEdit, 'state' | 'cleanEnd'> {
   if (pairs === undefined) return {};
-  const segment = pairs.get(STATE_END_SEGMENT);
-  const endBytes = pairs.get(STATE_END_BYTES);
-  const nextBatch = pairs.get(STATE_END_BATCH);
-  const checksum = pairs.get(STATE_END_CHECKSUM);
+  const segment = pairs.get(STATE_LOG_END_SEGMENT);
+  const endBytes = pairs.get(STATE_LOG_END_BYTES);
+  const nextBatch = pairs.get(STATE_LOG_END_BATCH);
+  const checksum = pairs.get(STATE_LOG_END_CHECKSUM);
   if (segment === undefined || endBytes === undefined || nextBatch === undefined || checksum === undefined) {
     return { state: pairs };
   }
   const state = new Map(pairs);
-  for (const name of [STATE_END_SEGMENT, STATE_END_BYTES, STATE_END_BATCH, STATE_END_CHECKSUM]) state.delete(name);
+  for (const name of [STATE_LOG_END_SEGMENT, STATE_LOG_END_BYTES, STATE_LOG_END_BATCH, STATE_LOG_END_CHECKSUM])
+    state.delete(name);
   return { state, cleanEnd: { segment, endBytes, nextBatch, checksum } };
 }

@@ -2,7 +2,7 @@
  * A version edit is the change that one flush, compaction step or range drop makes to the set of live tables. Each edit
  * is one frame of the manifest, and so is applied atomically.
  */
-import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 
@@ -10,7 +10,7 @@ import type { TableMeta } from '../sstable/table-meta.ts';
  * A table and its place in the LSM tree. The tables of one rank form a run, which is sorted and has no overlaps. A
  * higher rank is newer, and rank 0 is the bottom run.
  */
-export interface PlacedTable {
+export interface ManifestTable {
   readonly rank: number;
   readonly meta: TableMeta;
   /**
@@ -27,7 +27,7 @@ export interface VersionEdit {
    * Tables to add. An entry replaces an existing table with the same number. This is how a table is moved to another
    * sorted run, or how key ranges in it are marked as ignored.
    */
-  readonly put?: readonly PlacedTable[];
+  readonly put?: readonly ManifestTable[];
   /** Numbers of the tables to remove. */
   readonly removed?: readonly number[];
   /** Log segments below this number are no longer needed. */
@@ -41,7 +41,7 @@ export interface VersionEdit {
    * The position where the commit log ended at a clean shutdown. This field is ignored unless the edit also has
    * `state`. An edit that has `state` but omits this field clears the stored position.
    */
-  readonly cleanEnd?: CleanEnd;
+  readonly cleanEnd?: CleanShutdownMarker;
   /**
    * The number of keys that each database (bucket) had when log segment `logFloor` began. These counts replace all
    * counts from earlier edits.
@@ -61,11 +61,11 @@ export interface ManifestContents {
    */
   readonly hashKey0: number;
   readonly hashKey1: number;
-  readonly tables: ReadonlyMap<number, PlacedTable>;
+  readonly tables: ReadonlyMap<number, ManifestTable>;
   readonly logFloor: number;
   readonly state: ReadonlyMap<number, number>;
   /** The end of the log. Present only between a clean shutdown and the next startup. */
-  readonly cleanEnd?: CleanEnd;
+  readonly cleanEnd?: CleanShutdownMarker;
   readonly counts: ReadonlyMap<number, number>;
   readonly nextTable: number;
 }

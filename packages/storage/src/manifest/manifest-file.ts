@@ -18,8 +18,8 @@ import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
   FRAME_ALIGNMENT,
-  FRAME_CLOSED,
-  FRAME_ENTRIES,
+  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
   sealFrame,
 } from '../commit-log/frame.ts';
@@ -34,7 +34,7 @@ import type { ManifestContents, VersionEdit } from './edit.ts';
  * The frame number of a manifest's first frame, which holds a snapshot of the contents. The edits that follow are
  * numbered from 2.
  */
-export const SNAPSHOT_FRAME = 1;
+export const SNAPSHOT_FRAME_NUMBER = 1;
 
 export class ManifestFile {
   readonly path: string;
@@ -47,7 +47,7 @@ export class ManifestFile {
   readonly #continueShortWrites: boolean;
   readonly #syncDirectory: boolean;
   #endBytes = 0;
-  #nextFrame = SNAPSHOT_FRAME + 1;
+  #nextFrame = SNAPSHOT_FRAME_NUMBER + 1;
   /**
    * The encoded file header and first frame, which holds a snapshot of the manifest's contents. They are kept here
    * until they have been written.
@@ -71,15 +71,15 @@ export class ManifestFile {
       nonceLow: ports.random.uint32(),
       nonceHigh: ports.random.uint32(),
       previousBytes: 0,
-      firstBatch: SNAPSHOT_FRAME,
+      firstBatch: SNAPSHOT_FRAME_NUMBER,
       olderBytes: 0,
     };
     this.#seed = encodeFileHeader(header, writer.bytes);
     const payloadBytes = writer.end - FILE_HEADER_BYTES - FRAME_HEADER_BYTES;
     writer.grow(FRAME_ALIGNMENT);
     const fields = {
-      type: FRAME_ENTRIES,
-      batch: SNAPSHOT_FRAME,
+      type: FRAME_TYPE_ENTRIES,
+      batch: SNAPSHOT_FRAME_NUMBER,
       entries: items,
       payloadBytes,
       synced: FILE_HEADER_BYTES,
@@ -95,7 +95,7 @@ export class ManifestFile {
     try {
       file.#writeNow(file.#head);
       file.#file.syncNow();
-      file.#giveName();
+      file.#rename();
       if (file.#syncDirectory) ports.disk.syncDirectory(parentOf(path));
     } catch (error) {
       if (error instanceof DiskError) file.#abandon();
@@ -131,7 +131,7 @@ export class ManifestFile {
   async publishLater(): Promise<void> {
     try {
       await this.#file.syncLater();
-      this.#giveName();
+      this.#rename();
       if (this.#syncDirectory) await this.#ports.disk.syncDirectoryLater(parentOf(this.path));
     } catch (error) {
       if (error instanceof DiskError) this.#abandon();
@@ -152,7 +152,7 @@ export class ManifestFile {
     const entries = writeEdit(writer, edit);
     const payloadBytes = writer.end - FRAME_HEADER_BYTES;
     writer.grow(FRAME_ALIGNMENT);
-    const fields = { type: FRAME_ENTRIES, batch: this.#nextFrame, entries, payloadBytes, synced: this.#endBytes };
+    const fields = { type: FRAME_TYPE_ENTRIES, batch: this.#nextFrame, entries, payloadBytes, synced: this.#endBytes };
     const end = sealFrame(writer.bytes, 0, fields, this.#seed);
     await this.#writeLater(writer.bytes.subarray(0, end));
     this.#nextFrame += 1;
@@ -163,7 +163,7 @@ export class ManifestFile {
   }
 
   /** Removes the partial frame of a failed `append`. */
-  cutBack(): void {
+  truncatePartial(): void {
     this.#file.truncate(this.#endBytes);
   }
 
@@ -173,7 +173,13 @@ export class ManifestFile {
    */
   markClosed(): void {
     const bytes = new Uint8Array(FRAME_HEADER_BYTES);
-    const fields = { type: FRAME_CLOSED, batch: this.#nextFrame, entries: 0, payloadBytes: 0, synced: this.#endBytes };
+    const fields = {
+      type: FRAME_TYPE_CLOSED,
+      batch: this.#nextFrame,
+      entries: 0,
+      payloadBytes: 0,
+      synced: this.#endBytes,
+    };
     sealFrame(bytes, 0, fields, this.#seed);
     this.#writeNow(bytes);
     this.#file.syncNow();
@@ -183,7 +189,7 @@ export class ManifestFile {
     this.#file.close();
   }
 
-  #giveName(): void {
+  #rename(): void {
     this.#head = NO_BYTES;
     this.#ports.disk.rename(this.path + TEMPORARY_SUFFIX, this.path);
   }

@@ -10,12 +10,12 @@ import { DamageError } from '@torc/base/errors';
 import { FILE_FORMAT_VERSION, FILE_HEADER_BYTES } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestName, manifestNumbers } from '../commit-log/names.ts';
-import type { DamagePolicy, Gap } from '../commit-log/salvage.ts';
-import { applyEdit, emptyContents, fittingEdit } from './contents.ts';
+import type { DamagePolicy, SalvageGap } from '../commit-log/salvage.ts';
+import { applyEdit, emptyContents, applicablePartOf } from './contents.ts';
 import type { HashKeys } from '../key-hash.ts';
 import type { DecodedEdit } from './edit-codec.ts';
 import type { ManifestContents } from './edit.ts';
-import { ManifestScan, type FramePlace } from './manifest-scan.ts';
+import { ManifestScan, type LocatedFrame } from './manifest-scan.ts';
 
 export interface RecoveredManifest {
   readonly contents: ManifestContents;
@@ -33,7 +33,7 @@ export interface RecoveredManifest {
    * The number of the first log segment that recovery needs, according to the manifest edits that are certainly
    * durable. Those are all edits except the last, which might not have been synced.
    */
-  readonly sureFloor: number;
+  readonly durableLogFloor: number;
   /** Whether a salvage skipped anything. If so, the old manifests are kept under other names. */
   readonly salvaged: boolean;
 }
@@ -43,20 +43,28 @@ export function recoverManifest(ports: FilePorts, policy: DamagePolicy): Recover
   if (numbers.length === 0) {
     const secrets = ports.random.fork('hash keys');
     const contents = emptyContents({ hashKey0: secrets.uint32() | 0, hashKey1: secrets.uint32() | 0 });
-    return { contents, version: FILE_FORMAT_VERSION, numbers, edits: 0, cutBytes: 0, sureFloor: 0, salvaged: false };
+    return {
+      contents,
+      version: FILE_FORMAT_VERSION,
+      numbers,
+      edits: 0,
+      cutBytes: 0,
+      durableLogFloor: 0,
+      salvaged: false,
+    };
   }
   const gapsBefore = policy.gaps.length;
   let refusal: DamageError | undefined;
   for (const number of numbers.toReversed()) {
     try {
-      const { contents, version, edits, cutBytes, sureFloor } = new ManifestReplay(ports, policy, number);
+      const { contents, version, edits, cutBytes, durableLogFloor } = new ManifestReplay(ports, policy, number);
       const salvaged = policy.gaps.length > gapsBefore;
-      return { contents, version, numbers, edits, cutBytes, sureFloor: salvaged ? 0 : sureFloor, salvaged };
+      return { contents, version, numbers, edits, cutBytes, durableLogFloor: salvaged ? 0 : durableLogFloor, salvaged };
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
       refusal ??= error;
       const detail = `${error.message}; this whole manifest is skipped`;
-      policy.meet(error, gapOf(error, { toBytes: error.offset, firstBatch: 1, detail }));
+      policy.handle(error, gapOf(error, { toBytes: error.offset, firstBatch: 1, detail }));
       ports.probe.reached('manifest-given-up');
     }
   }
@@ -72,7 +80,7 @@ class ManifestReplay {
   readonly version: number;
   edits = 0;
   cutBytes = 0;
-  sureFloor = 0;
+  durableLogFloor = 0;
   readonly #policy: DamagePolicy;
   readonly #scan: ManifestScan;
   /**
@@ -86,32 +94,32 @@ class ManifestReplay {
     const cutDamage = ports.probe.planted('damage-cut-as-tail');
     this.#scan = new ManifestScan(ports.disk, manifestName(number), cutDamage);
     this.version = Math.max(this.#scan.version, FILE_FORMAT_VERSION);
-    const [snapshot, ...places] = this.#scan.places as [FramePlace, ...FramePlace[]];
+    const [snapshot, ...places] = this.#scan.places as [LocatedFrame, ...LocatedFrame[]];
     const decoded = this.#scan.decode(snapshot);
     this.contents = this.#applied(emptyContents(decoded.hashKeys as HashKeys), decoded, snapshot);
-    this.sureFloor = this.contents.logFloor;
-    for (const place of places) this.#play(place);
+    this.durableLogFloor = this.contents.logFloor;
+    for (const place of places) this.#replayEdit(place);
     if (this.#scan.damage === undefined) {
       this.cutBytes = this.#scan.tailBytes;
       if (this.cutBytes > 0) ports.probe.reached('manifest-tail-cut');
     } else {
-      this.#goOnBehind(this.#scan.damage);
+      this.#resumeAfterDamage(this.#scan.damage);
     }
   }
 
-  #goOnBehind(damage: DamageError): void {
-    const behind = this.#policy.salvage ? this.#scan.placesBehind() : [];
+  #resumeAfterDamage(damage: DamageError): void {
+    const behind = this.#policy.salvage ? this.#scan.framesAfterDamage() : [];
     const [next] = behind;
     const firstBatch = (this.#scan.places.at(-1)?.frame.batch ?? 0) + 1;
     const lastBatch = next === undefined ? {} : { lastBatch: next.frame.batch - 1 };
     const toBytes = next?.offset ?? this.#scan.fileBytes;
-    this.#policy.meet(damage, gapOf(damage, { toBytes, firstBatch, ...lastBatch, detail: damage.message }));
+    this.#policy.handle(damage, gapOf(damage, { toBytes, firstBatch, ...lastBatch, detail: damage.message }));
     this.#isLossy = true;
-    for (const place of behind) this.#play(place);
+    for (const place of behind) this.#replayEdit(place);
   }
 
-  #play(place: FramePlace): void {
-    this.sureFloor = this.contents.logFloor;
+  #replayEdit(place: LocatedFrame): void {
+    this.durableLogFloor = this.contents.logFloor;
     try {
       this.contents = this.#applied(this.contents, this.#scan.decode(place), place);
       this.edits += 1;
@@ -119,18 +127,18 @@ class ManifestReplay {
       if (!(error instanceof DamageError)) throw error;
       const { batch } = place.frame;
       const facts = { toBytes: place.offset, firstBatch: batch, lastBatch: batch, detail: error.message };
-      this.#policy.meet(error, gapOf(error, facts));
+      this.#policy.handle(error, gapOf(error, facts));
       this.#isLossy = true;
     }
   }
 
-  #applied(contents: ManifestContents, { edit }: DecodedEdit, { offset }: FramePlace): ManifestContents {
-    const fitting = this.#isLossy ? fittingEdit(contents, edit) : edit;
+  #applied(contents: ManifestContents, { edit }: DecodedEdit, { offset }: LocatedFrame): ManifestContents {
+    const fitting = this.#isLossy ? applicablePartOf(contents, edit) : edit;
     return applyEdit(contents, fitting, (detail) => new DamageError(this.#scan.path, offset, detail));
   }
 }
 
-function gapOf(error: DamageError, facts: Omit<Gap, 'path' | 'fromBytes'>): Gap {
+function gapOf(error: DamageError, facts: Omit<SalvageGap, 'path' | 'fromBytes'>): SalvageGap {
   const toBytes = Math.max(facts.toBytes, error.offset === 0 ? FILE_HEADER_BYTES : error.offset);
   return { path: error.path, fromBytes: error.offset, ...facts, toBytes };
 }

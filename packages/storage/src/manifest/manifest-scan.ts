@@ -9,20 +9,20 @@ import { DamageError, CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import {
   FILE_HEADER_BYTES,
-  FRAME_CLOSED,
-  FRAME_ENTRIES,
+  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
   frameBytes,
-  type FrameFields,
+  type FrameHeader,
 } from '../commit-log/frame.ts';
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { manifestNumbers } from '../commit-log/names.ts';
 import { readEdit, type DecodedEdit } from './edit-codec.ts';
-import { SNAPSHOT_FRAME } from './manifest-file.ts';
+import { SNAPSHOT_FRAME_NUMBER } from './manifest-file.ts';
 
-export interface FramePlace {
+export interface LocatedFrame {
   readonly offset: number;
-  readonly frame: FrameFields;
+  readonly frame: FrameHeader;
 }
 
 export class ManifestScan {
@@ -31,7 +31,7 @@ export class ManifestScan {
   readonly version: number;
   readonly fileBytes: number;
   /** The valid frames in order, starting with the snapshot and excluding the closing frame. */
-  readonly places: readonly FramePlace[];
+  readonly places: readonly LocatedFrame[];
   /** End offset of the valid frames. */
   readonly endBytes: number;
   readonly isClosed: boolean;
@@ -55,15 +55,15 @@ export class ManifestScan {
         `the header belongs to manifest ${header.number}, which does not match the file name`,
       );
     }
-    if (header.firstBatch !== SNAPSHOT_FRAME)
+    if (header.firstBatch !== SNAPSHOT_FRAME_NUMBER)
       throw new DamageError(path, 0, 'the first frame is not the snapshot that a manifest must begin with');
     this.number = header.number;
     this.version = header.version;
     this.fileBytes = bytes.length;
-    const places: FramePlace[] = [];
+    const places: LocatedFrame[] = [];
     const walk = walkFrames(this.#reader, bytes.length, (offset, frame) => void places.push({ offset, frame }));
     this.endBytes = walk.endBytes;
-    this.isClosed = places.at(-1)?.frame.type === FRAME_CLOSED;
+    this.isClosed = places.at(-1)?.frame.type === FRAME_TYPE_CLOSED;
     if (this.isClosed) places.pop();
     if (places.length === 0) throw new DamageError(path, FILE_HEADER_BYTES, 'the snapshot frame is invalid');
     this.places = places;
@@ -79,12 +79,12 @@ export class ManifestScan {
    * Decodes the edit in a frame whose checksum is valid. If the edit cannot be parsed, it was written by faulty code or
    * by a later release. That is reported as a `DamageError`.
    */
-  decode({ offset, frame }: FramePlace): DecodedEdit {
+  decode({ offset, frame }: LocatedFrame): DecodedEdit {
     const start = offset + FRAME_HEADER_BYTES;
     try {
-      if (frame.type !== FRAME_ENTRIES) throw new CodecError(`unexpected frame type ${frame.type}`);
+      if (frame.type !== FRAME_TYPE_ENTRIES) throw new CodecError(`unexpected frame type ${frame.type}`);
       const decoded = readEdit(this.#reader.bytes, start, start + frame.payloadBytes, frame.entries);
-      checkPlace(decoded, frame.batch === SNAPSHOT_FRAME);
+      checkPlace(decoded, frame.batch === SNAPSHOT_FRAME_NUMBER);
       return decoded;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -96,14 +96,14 @@ export class ManifestScan {
    * Returns the valid frames that follow the damaged part of the manifest. Salvage mode uses them to recover the later
    * edits.
    */
-  placesBehind(): FramePlace[] {
-    const places: FramePlace[] = [];
+  framesAfterDamage(): LocatedFrame[] {
+    const places: LocatedFrame[] = [];
     let at = this.endBytes - 8;
     let nextNumber = (this.places.at(-1)?.frame.batch ?? 0) + 1;
     for (;;) {
       const next = this.#reader.resync(at, this.fileBytes, nextNumber);
       if (next === undefined) return places;
-      if (next.frame.type !== FRAME_CLOSED) places.push(next);
+      if (next.frame.type !== FRAME_TYPE_CLOSED) places.push(next);
       nextNumber = next.frame.batch + 1;
       at = next.offset + frameBytes(next.frame.payloadBytes) - 8;
     }

@@ -18,10 +18,10 @@ import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { FILE_FORMAT_VERSION } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
-import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { manifestName } from '../commit-log/names.ts';
 import type { DamagePolicy } from '../commit-log/salvage.ts';
-import { applyEdit, withCleanEnd } from './contents.ts';
+import { applyEdit, withShutdownMarker } from './contents.ts';
 import type { ManifestContents, VersionEdit } from './edit.ts';
 import { ManifestFile } from './manifest-file.ts';
 import { recoverManifest, type RecoveredManifest } from './manifest-recovery.ts';
@@ -52,14 +52,14 @@ export class Manifest {
     this.#ports = ports;
     const { contents, ...found } = recovered;
     this.recovered = found;
-    this.#contents = withCleanEnd(contents, undefined);
+    this.#contents = withShutdownMarker(contents, undefined);
     this.#rollAboveBytes = rollAboveBytes;
     this.#number = (recovered.numbers.at(-1) ?? 0) + 1;
     this.#version = recovered.version;
     this.#file = ManifestFile.make(ports, manifestName(this.#number), this.#contents, this.#version);
     this.#planRoll();
     this.#older = recovered.numbers;
-    if (recovered.salvaged) this.#keepAside();
+    if (recovered.salvaged) this.#preserveSalvaged();
     else this.#removeOlder();
   }
 
@@ -138,12 +138,12 @@ export class Manifest {
    * Records a clean shutdown and closes the manifest file. The log must be durable up to `cleanEnd`, and no append may
    * be in progress. If the manifest has failed earlier, the file is closed without recording anything.
    */
-  close(cleanEnd?: CleanEnd): void {
+  close(cleanEnd?: CleanShutdownMarker): void {
     assert(this.#pending === 0, 'manifest: closed while an append is under way');
     if (this.#isClosed) return;
     this.#isClosed = true;
     try {
-      if (this.#stopped === undefined && cleanEnd !== undefined) this.#stateEnd(cleanEnd);
+      if (this.#stopped === undefined && cleanEnd !== undefined) this.#recordLogEnd(cleanEnd);
       if (this.#stopped === undefined) this.#file.markClosed();
     } catch (error) {
       // Ignore a disk error while closing. No data is lost, but the next startup cannot distinguish a corrupt last edit
@@ -157,14 +157,14 @@ export class Manifest {
    * Writes a new manifest that records where the commit log ends. If the write fails, the next startup cannot detect a
    * truncated log.
    */
-  #stateEnd(cleanEnd: CleanEnd): void {
+  #recordLogEnd(cleanEnd: CleanShutdownMarker): void {
     const number = this.#number + 1;
     let last: ManifestFile;
     try {
       last = ManifestFile.make(
         this.#ports,
         manifestName(number),
-        withCleanEnd(this.#contents, cleanEnd),
+        withShutdownMarker(this.#contents, cleanEnd),
         this.#version,
       );
     } catch (error) {
@@ -201,14 +201,14 @@ export class Manifest {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       if (error.code !== 'full') throw this.#stop(error);
-      this.#cutBack();
+      this.#truncatePartial();
       throw error;
     }
   }
 
-  #cutBack(): void {
+  #truncatePartial(): void {
     try {
-      this.#file.cutBack();
+      this.#file.truncatePartial();
       this.#ports.probe.reached('manifest-cut-back');
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -265,7 +265,7 @@ export class Manifest {
     });
   }
 
-  #keepAside(): void {
+  #preserveSalvaged(): void {
     const { disk } = this.#ports;
     for (const number of this.#older) disk.rename(manifestName(number), `salvaged-${manifestName(number)}`);
     this.#older = [];

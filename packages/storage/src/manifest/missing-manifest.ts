@@ -20,7 +20,7 @@ const FIRST_VERSION = 2;
  * Checks whether the directory has lost its manifest. If so, returns a message that says which files show this. Returns
  * `undefined` if a manifest exists or none is expected.
  */
-export function whatLacksManifest(disk: Disk, names: readonly string[]): string | undefined {
+export function describeMissingManifest(disk: Disk, names: readonly string[]): string | undefined {
   if (manifestNumbers(names).length > 0) return undefined;
   if (tableNumbers(names).length > 0) return 'the directory has tables but no manifest';
   const segments = logNumbers(names).map(logName);

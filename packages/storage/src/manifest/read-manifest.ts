@@ -21,21 +21,21 @@ export interface ManifestEntry extends DecodedEdit {
  * - `torn`: with a partial write, left by a crash.
  * - `damaged`: data that was durable is unreadable.
  */
-export type ManifestEnd = 'closed' | 'whole' | 'torn' | 'damaged';
+export type ManifestEndState = 'closed' | 'whole' | 'torn' | 'damaged';
 
-export interface ManifestReading {
+export interface ManifestReadResult {
   readonly path: string;
   /** The manifest's file number, or 0 if its header is damaged. */
   readonly number: number;
   readonly fileBytes: number;
   readonly entries: readonly ManifestEntry[];
   readonly endBytes: number;
-  readonly end: ManifestEnd;
+  readonly end: ManifestEndState;
   /** The location and description of the damage, if any. */
   readonly damage?: DamageError;
 }
 
-export function readManifest(disk: Disk, path: string): ManifestReading {
+export function readManifest(disk: Disk, path: string): ManifestReadResult {
   const entries: ManifestEntry[] = [];
   let scan: ManifestScan | undefined;
   try {
@@ -63,7 +63,7 @@ export function readManifest(disk: Disk, path: string): ManifestReading {
   return { path, number, fileBytes, entries, endBytes, end: endOf(scan) };
 }
 
-function endOf(scan: ManifestScan): ManifestEnd {
+function endOf(scan: ManifestScan): ManifestEndState {
   if (scan.tailBytes > 0) return 'torn';
   return scan.isClosed ? 'closed' : 'whole';
 }

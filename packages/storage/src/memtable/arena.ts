@@ -46,7 +46,7 @@ export class Arena {
   allocate(length: number): number {
     const padded = paddedBytes(length);
     this.#usedBytes += padded;
-    if (padded > CHUNK_BYTES / 2) return this.#allocateAlone(padded);
+    if (padded > CHUNK_BYTES / 2) return this.#allocateOwnChunk(padded);
     if (this.#cursor + padded > CHUNK_BYTES) this.#beginChunk();
     const offset = this.#cursor;
     this.#cursor += padded;
@@ -61,7 +61,7 @@ export class Arena {
     return this.#words[ref >>> OFFSET_BITS] as DataView;
   }
 
-  /** All chunks. The entries of each lie between `FIRST_OFFSET` and `filledBytes`. */
+  /** All chunks. The entries of each lie between `FIRST_ENTRY_OFFSET` and `filledBytes`. */
   get chunks(): readonly Uint8Array<SharedArrayBuffer>[] {
     return this.#chunks;
   }
@@ -82,16 +82,16 @@ export class Arena {
     this.#heldBytes = 0;
   }
 
-  #allocateAlone(padded: number): number {
-    const chunk = this.#addChunk(new Uint8Array(new SharedArrayBuffer(FIRST_OFFSET + padded)));
-    this.#filled[chunk] = FIRST_OFFSET + padded;
-    return refOf(chunk, FIRST_OFFSET);
+  #allocateOwnChunk(padded: number): number {
+    const chunk = this.#addChunk(new Uint8Array(new SharedArrayBuffer(FIRST_ENTRY_OFFSET + padded)));
+    this.#filled[chunk] = FIRST_ENTRY_OFFSET + padded;
+    return refOf(chunk, FIRST_ENTRY_OFFSET);
   }
 
   #beginChunk(): void {
     if (this.#current >= 0) this.#filled[this.#current] = this.#cursor;
     this.#current = this.#addChunk(this.#pool.take());
-    this.#cursor = FIRST_OFFSET;
+    this.#cursor = FIRST_ENTRY_OFFSET;
   }
 
   #addChunk(bytes: Uint8Array<SharedArrayBuffer>): number {
@@ -111,7 +111,7 @@ export class Arena {
  * start 16 bytes into a cache line. Later entries stay aligned if the entry sizes are multiples of 64. For example, an
  * entry with a 16-byte key and a 100-byte value then spans three cache lines instead of four.
  */
-export const FIRST_OFFSET = 48;
+export const FIRST_ENTRY_OFFSET = 48;
 
 export function refOf(chunk: number, offset: number): number {
   return ((chunk << OFFSET_BITS) | (offset >>> ALIGNMENT_BITS)) >>> 0;
@@ -126,13 +126,13 @@ export function offsetOf(ref: number): number {
 }
 
 /**
- * A dummy variable. `prefetch` reads memory only to bring it into the CPU cache, and stores the result here so that the
- * compiler does not optimize those reads away.
+ * A dummy variable. `prefetchEntries` reads memory only to bring it into the CPU cache, and stores the result here so
+ * that the compiler does not optimize those reads away.
  */
 const SINK = new Int32Array(1);
 
 /** Prefetches the first three CPU cache lines of each entry, which cover an entry with a 100-byte value. */
-export function prefetch(chunks: readonly Uint8Array[], refs: Int32Array, from: number, end: number): void {
+export function prefetchEntries(chunks: readonly Uint8Array[], refs: Int32Array, from: number, end: number): void {
   let seen = 0;
   for (let i = from; i < end; i += 1) {
     const ref = refs[i] as number;

@@ -22,7 +22,7 @@ const SAVED = 1;
 const IN_LOG = 2;
 
 /** The memtable operations that are needed to roll back the writes of a rejected log batch. */
-export interface Undoable {
+export interface UndoTarget {
   unlink(ref: number): void;
   /**
    * Partly undoes an overwrite of the memtable entry at address `ref`. It resets the log batch number and the record
@@ -38,12 +38,12 @@ export class BatchUndo {
   /** Copies of the records that the batch has overwritten, concatenated. An undo restores them from here. */
   #saved = new ByteWriter();
 
-  linked(ref: number): void {
+  recordInsert(ref: number): void {
     this.#step(LINKED, ref, 0, 0);
   }
 
   /** Saves a copy of a memtable entry's record before it is overwritten, so that the write can be undone. */
-  rewrites(ref: number, batch: number, record: Uint8Array): void {
+  recordOverwrite(ref: number, batch: number, record: Uint8Array): void {
     this.#saved.raw(record);
     this.#step(SAVED, ref, batch, record.length);
   }
@@ -52,7 +52,7 @@ export class BatchUndo {
    * Records that a memtable entry is about to be overwritten. The old record is not copied, because an undo can restore
    * it from the commit log.
    */
-  rewritesLogged(ref: number, batch: number, recordBytes: number): void {
+  recordLoggedOverwrite(ref: number, batch: number, recordBytes: number): void {
     this.#step(IN_LOG, ref, batch, recordBytes);
   }
 
@@ -60,7 +60,7 @@ export class BatchUndo {
    * Undoes the batch's memtable writes, newest first. Returns the addresses of overwritten entries whose old records
    * were not saved. The caller must restore those from the commit log.
    */
-  undo(table: Undoable): number[] {
+  undo(table: UndoTarget): number[] {
     const inLog: number[] = [];
     const saved = this.#saved;
     for (let at = this.#end - STEP_WORDS; at >= 0; at -= STEP_WORDS) {

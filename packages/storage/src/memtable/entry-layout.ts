@@ -7,8 +7,8 @@
  *     u32  length of the record
  *     engine key, record
  *
- * A nonzero `capacity` is the space reserved for the record, in units of `ROOM_UNIT_BYTES`. It lets patches change the
- * record's length in place.
+ * A nonzero `capacity` is the space reserved for the record, in units of `CAPACITY_UNIT_BYTES`. It lets patches change
+ * the record's length in place.
  *
  * Both the memtable and the flush job depend on this layout. The flush job scans the memtable's memory directly, in a
  * worker thread.
@@ -19,8 +19,8 @@ import { paddedBytes } from './arena.ts';
 export const ENTRY_HEAD_BYTES = 16;
 export const KEY_LENGTH_MASK = 0x00ffffff;
 
-export const ROOM_UNIT_BYTES = 64;
-const ROOM_MASK = 0x7f;
+export const CAPACITY_UNIT_BYTES = 64;
+const CAPACITY_MASK = 0x7f;
 
 /** Flag in the top byte of the key length: the entry was replaced or rolled back. */
 export const DEAD_BIT = 0x80;
@@ -34,13 +34,13 @@ export function entryRecordBytes(bytes: Uint8Array, at: number): number {
 }
 
 export function entryBytes(bytes: Uint8Array, at: number): number {
-  const recordBytes = entryRoomBytes(bytes, at) || entryRecordBytes(bytes, at);
+  const recordBytes = entryCapacityBytes(bytes, at) || entryRecordBytes(bytes, at);
   return paddedBytes(ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at) + recordBytes);
 }
 
 /** Returns the space reserved for the record, or 0 if it has no spare capacity. */
-export function entryRoomBytes(bytes: Uint8Array, at: number): number {
-  return ((bytes[at + 11] as number) & ROOM_MASK) * ROOM_UNIT_BYTES;
+export function entryCapacityBytes(bytes: Uint8Array, at: number): number {
+  return ((bytes[at + 11] as number) & CAPACITY_MASK) * CAPACITY_UNIT_BYTES;
 }
 
 /**

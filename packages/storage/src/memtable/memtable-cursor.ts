@@ -9,10 +9,10 @@
  */
 import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
-import { MEMTABLE_PARTS } from './bucket-parts.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
+import { KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
 import type { Memtable } from './memtable.ts';
-import type { PartKeys } from './part-keys.ts';
+import type { LazilySortedKeys } from './lazily-sorted-keys.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_REFS = new Uint32Array(0);
@@ -24,7 +24,7 @@ export class MemtableCursor implements Cursor {
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;
-  readonly wants: BlockWant | undefined = undefined;
+  readonly wants: BlockRequest | undefined = undefined;
   /** The number (low 32 bits only) of the log batch that wrote the current entry. */
   batch = 0;
   readonly #memtable: Memtable;
@@ -32,7 +32,7 @@ export class MemtableCursor implements Cursor {
    * The number of keys that each part had when the cursor first came to it, so that new keys cannot make it pause for
    * ever. Undefined if the cursor may not pause.
    */
-  readonly #neededKeys: Map<PartKeys, number> | undefined;
+  readonly #neededKeys: Map<LazilySortedKeys, number> | undefined;
   readonly #snapshotBatch: number;
   /**
    * The numbers of the databases (buckets) that had keys in the memtable at the last seek. The list is not updated
@@ -44,7 +44,7 @@ export class MemtableCursor implements Cursor {
   #part = 0;
   #refs: Uint32Array = NO_REFS;
   #index = 0;
-  #placed = false;
+  #isPositioned = false;
 
   /**
    * `snapshotBatch` is the newest log batch whose writes the cursor may see. Pass -1 to see all writes. If `mayPause`
@@ -58,13 +58,13 @@ export class MemtableCursor implements Cursor {
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
-    return this.#place(key, start, end) ? this.#showForward() : NEEDS_DISK;
+    return this.#position(key, start, end) ? this.#advanceToVisible() : NEEDS_DISK;
   }
 
   next(): CursorCode {
-    if (!this.#placed) return AT_END;
+    if (!this.#isPositioned) return AT_END;
     this.#index += 1;
-    return this.#showForward();
+    return this.#advanceToVisible();
   }
 
   provide(): void {
@@ -72,9 +72,9 @@ export class MemtableCursor implements Cursor {
   }
 
   /** Positions the cursor before the first entry at or above the key. Returns false if it has paused instead. */
-  #place(key: Uint8Array, start: number, end: number): boolean {
-    this.#placed = true;
-    const { buckets } = this.#memtable.filled;
+  #position(key: Uint8Array, start: number, end: number): boolean {
+    this.#isPositioned = true;
+    const { buckets } = this.#memtable.orderedKeys;
     this.#buckets = buckets;
     // Read the database (bucket) number from the key's first two bytes. A seek key may be shorter than that, in which
     // case the missing bytes count as zero.
@@ -97,7 +97,7 @@ export class MemtableCursor implements Cursor {
 
   /** Positions the cursor before the first entry of a bucket's part. Returns false if it has paused instead. */
   #enter(bucketIndex: number, part: number): boolean {
-    const keys = this.#memtable.filled.get(this.#buckets[bucketIndex] ?? -1, part);
+    const keys = this.#memtable.orderedKeys.get(this.#buckets[bucketIndex] ?? -1, part);
     if (keys !== undefined && keys.sorted.length < keys.count && !this.#sort(keys)) return false;
     this.#bucketIndex = bucketIndex;
     this.#part = part;
@@ -106,7 +106,7 @@ export class MemtableCursor implements Cursor {
     return true;
   }
 
-  #sort(keys: PartKeys): boolean {
+  #sort(keys: LazilySortedKeys): boolean {
     const needed = this.#neededKeys;
     if (needed === undefined) {
       while (!keys.sortSome(keys.count));
@@ -116,14 +116,14 @@ export class MemtableCursor implements Cursor {
     return keys.sortSome(needed.get(keys) as number);
   }
 
-  #showForward(): CursorCode {
+  #advanceToVisible(): CursorCode {
     for (;;) {
-      for (; this.#index < this.#refs.length; this.#index += 1) if (this.#show()) return AT_ENTRY;
+      for (; this.#index < this.#refs.length; this.#index += 1) if (this.#loadEntry()) return AT_ENTRY;
       if (this.#bucketIndex >= this.#buckets.length) {
-        this.#placed = false;
+        this.#isPositioned = false;
         return AT_END;
       }
-      const isLastPart = this.#part + 1 === MEMTABLE_PARTS;
+      const isLastPart = this.#part + 1 === KEY_RANGES_PER_BUCKET;
       const hasEntered = isLastPart
         ? this.#enter(this.#bucketIndex + 1, 0)
         : this.#enter(this.#bucketIndex, this.#part + 1);
@@ -135,7 +135,7 @@ export class MemtableCursor implements Cursor {
    * Sets the cursor's key and record fields to the entry at `#index`. Returns false if the key was first written after
    * the cursor's snapshot was taken, or if its only write was undone.
    */
-  #show(): boolean {
+  #loadEntry(): boolean {
     const table = this.#memtable;
     const newest = table.newestOf(this.#refs[this.#index] as number);
     if (newest === 0) return false;

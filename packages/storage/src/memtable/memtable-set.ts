@@ -16,7 +16,7 @@ import { Memtable } from './memtable.ts';
  * new commit log segment, numbered `logFloor`. By the time that segment accepts writes, the copied values are durable
  * in the log.
  */
-export interface FrozenAt {
+export interface StateAtFreeze {
   /**
    * The number of the first log segment that is still needed once this memtable has been flushed. Earlier segments
    * contain only data of this memtable or older ones.
@@ -30,9 +30,9 @@ export interface FrozenAt {
   readonly counts: Map<number, number>;
 }
 
-export class HeldMemtable {
+export class RefCountedMemtable {
   readonly memtable: Memtable;
-  frozenAt: FrozenAt | undefined;
+  frozenAt: StateAtFreeze | undefined;
   /**
    * Locates this memtable's data among the sorted runs of SSTables, after it has been flushed. Sorted runs are numbered
    * by rank, from oldest to newest. This is the rank of the newest sorted run that holds no data newer than this
@@ -40,7 +40,7 @@ export class HeldMemtable {
    */
   rank = -1;
   #pins = 0;
-  #isLetGo = false;
+  #isRetired = false;
 
   constructor(memtable: Memtable) {
     this.memtable = memtable;
@@ -60,13 +60,13 @@ export class HeldMemtable {
    * Frees the memtable's memory as soon as no reader has it pinned. Call it only after the memtable has been flushed
    * and new readers can no longer reach it.
    */
-  letGo(): void {
-    this.#isLetGo = true;
+  retire(): void {
+    this.#isRetired = true;
     this.#releaseIfFree();
   }
 
   #releaseIfFree(): void {
-    if (this.#isLetGo && this.#pins === 0) this.memtable.release();
+    if (this.#isRetired && this.#pins === 0) this.memtable.release();
   }
 }
 
@@ -74,11 +74,11 @@ export class MemtableSet {
   readonly #hashKey0: number;
   readonly #hashKey1: number;
   readonly #pool: ChunkPool;
-  #active: HeldMemtable;
-  #frozen: readonly HeldMemtable[] = [];
+  #active: RefCountedMemtable;
+  #frozen: readonly RefCountedMemtable[] = [];
   /** Total size of the frozen memtables' entries. It is cached because every write checks it. */
   #frozenBytes = 0;
-  #kept: HeldMemtable | undefined;
+  #lastFlushed: RefCountedMemtable | undefined;
 
   constructor(hashKey0: number, hashKey1: number, pool: ChunkPool) {
     this.#hashKey0 = hashKey0;
@@ -87,7 +87,7 @@ export class MemtableSet {
     this.#active = this.#fresh();
   }
 
-  get active(): HeldMemtable {
+  get active(): RefCountedMemtable {
     return this.#active;
   }
 
@@ -95,26 +95,26 @@ export class MemtableSet {
    * The frozen memtables, which are waiting to be flushed, newest first. Every change creates a new array instead of
    * modifying this one.
    */
-  get frozen(): readonly HeldMemtable[] {
+  get frozen(): readonly RefCountedMemtable[] {
     return this.#frozen;
   }
 
   /** The most recently flushed memtable, which serves as a cache of the newest table data. */
-  get kept(): Memtable | undefined {
-    return this.#kept?.memtable;
+  get lastFlushed(): Memtable | undefined {
+    return this.#lastFlushed?.memtable;
   }
 
   /**
    * Discards the last flushed memtable, which is kept as a read cache. Call this when keys that it may hold are dropped
    * from the tables.
    */
-  letKeptGo(): void {
-    this.#kept?.letGo();
-    this.#kept = undefined;
+  releaseLastFlushed(): void {
+    this.#lastFlushed?.retire();
+    this.#lastFlushed = undefined;
   }
 
   get heldBytes(): number {
-    let bytes = this.#active.memtable.heldBytes + (this.#kept?.memtable.heldBytes ?? 0);
+    let bytes = this.#active.memtable.heldBytes + (this.#lastFlushed?.memtable.heldBytes ?? 0);
     for (const { memtable } of this.#frozen) bytes += memtable.heldBytes;
     return bytes;
   }
@@ -125,12 +125,12 @@ export class MemtableSet {
   }
 
   /** Freezes the active memtable and replaces it with a new one. */
-  freeze(at: FrozenAt): HeldMemtable {
+  freeze(at: StateAtFreeze): RefCountedMemtable {
     const held = this.#active;
     // Stay within the memory budget, which allows three memtables. If a frozen memtable already exists, there will now
     // be two frozen ones and a new active one. That leaves no room for the last flushed memtable, which was kept as a
     // read cache, so discard it.
-    if (this.#frozen.length > 0) this.letKeptGo();
+    if (this.#frozen.length > 0) this.releaseLastFlushed();
     held.frozenAt = at;
     this.#frozen = [held, ...this.#frozen];
     this.#frozenBytes += held.memtable.usedBytes;
@@ -142,19 +142,19 @@ export class MemtableSet {
    * Removes the oldest frozen memtable, `held`, from the frozen list after it has been flushed. It is normally kept as
    * a read cache.
    */
-  flushed(held: HeldMemtable, rank: number): void {
+  flushed(held: RefCountedMemtable, rank: number): void {
     held.rank = rank;
     assert(this.#frozen.at(-1) === held, 'memtables must be flushed oldest first');
     this.#frozen = this.#frozen.slice(0, -1);
     this.#frozenBytes -= held.memtable.usedBytes;
     // Flushing an empty memtable changes no data, so the previously flushed memtable remains valid as a read cache.
-    if (held.memtable.count === 0) return held.letGo();
-    this.letKeptGo();
-    if (this.#frozen.length < 2) this.#kept = held;
-    else held.letGo();
+    if (held.memtable.count === 0) return held.retire();
+    this.releaseLastFlushed();
+    if (this.#frozen.length < 2) this.#lastFlushed = held;
+    else held.retire();
   }
 
-  #fresh(): HeldMemtable {
-    return new HeldMemtable(new Memtable(this.#hashKey0, this.#hashKey1, this.#pool));
+  #fresh(): RefCountedMemtable {
+    return new RefCountedMemtable(new Memtable(this.#hashKey0, this.#hashKey1, this.#pool));
   }
 }

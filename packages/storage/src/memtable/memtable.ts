@@ -17,17 +17,17 @@
  * 3. A frozen memtable never changes. Its newest entries may belong to a log batch that is not yet durable.
  */
 import { assert } from '@torc/base/assert';
-import { copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
-import { isTombstoneIn, siblingCountIn, winnerExpiresIn } from '@torc/base/record/in-place';
-import { MAX_PATCHED_BYTES, type Patch } from '@torc/base/record/patch';
-import { winnerType } from '@torc/base/record/single';
+import { copyBytes, copyViewBytes, equalBytes } from '@torc/base/bytes';
+import { isTombstoneInView, siblingCountInView, winnerExpiryInView } from '@torc/base/record/in-place';
+import { MAX_PATCHED_RECORD_BYTES, type Patch } from '@torc/base/record/patch';
+import { winnerType } from '@torc/base/record/encoded-record';
 import { PAGE } from '@torc/base/record/value-type';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
-import { Arena, chunkOf, offsetOf, paddedBytes, prefetch } from './arena.ts';
-import { BatchUndo, type Undoable } from './batch-undo.ts';
-import { BucketParts } from './bucket-parts.ts';
+import { Arena, chunkOf, offsetOf, paddedBytes, prefetchEntries } from './arena.ts';
+import { BatchUndo, type UndoTarget } from './batch-undo.ts';
+import { OrderedKeyIndex } from './ordered-key-index.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import {
   DEAD_BIT,
@@ -35,44 +35,44 @@ import {
   entryBytes,
   entryHasKey,
   entryIsDead,
-  entryRoomBytes,
+  entryCapacityBytes,
   KEY_LENGTH_MASK,
-  ROOM_UNIT_BYTES,
+  CAPACITY_UNIT_BYTES,
 } from './entry-layout.ts';
-import { RefTable } from './ref-table.ts';
+import { RefHashTable } from './ref-hash-table.ts';
 
 const TABLE_BITS = 6;
 
 /** The capacity of a patched page is a multiple of this: a full leaf of the default size, with its record header. */
-const PAGE_ROOM_BYTES = 1088;
+const PAGE_CAPACITY_BYTES = 1088;
 
 /** Maximum spare capacity of a patched head. */
 const HEAD_SPARE_BYTES = 512;
 
-/** Maximum number of keys per call to `prefetch`. */
-export const FETCH_KEYS = 64;
+/** Maximum number of keys per call to `prefetchEntries`. */
+export const MAX_PREFETCH_KEYS = 64;
 
 /**
- * Scratch arrays for `prefetch`. They are module constants so that V8 embeds their addresses in the compiled code,
- * which shortens the loops in `prefetch`.
+ * Scratch arrays for `prefetchEntries`. They are module constants so that V8 embeds their addresses in the compiled
+ * code, which shortens the loops in `prefetchEntries`.
  */
-const HASHES = new Int32Array(FETCH_KEYS);
-const TABLES = new Uint8Array(FETCH_KEYS);
-const REFS = new Int32Array(FETCH_KEYS);
+const HASHES = new Int32Array(MAX_PREFETCH_KEYS);
+const TABLES = new Uint8Array(MAX_PREFETCH_KEYS);
+const REFS = new Int32Array(MAX_PREFETCH_KEYS);
 
 /** The fields of a lookup result (`RecordView`) that are set when the key is found in a memtable. */
 type EntryView = { bytes: Uint8Array; start: number; end: number; ref: number; pendingBatch: number };
 
-export class Memtable implements Undoable {
+export class Memtable implements UndoTarget {
   /**
    * Whether a record is copied before it is overwritten in place, so that the write can be undone. If false, an undo
    * restores it from the commit log, which must then contain every write to this memtable.
    */
   savesReplaced = true;
-  readonly filled: BucketParts;
+  readonly orderedKeys: OrderedKeyIndex;
   readonly expiries: ChunkExpiries = new ChunkExpiries();
   readonly #arena: Arena;
-  readonly #tables: RefTable[] = [];
+  readonly #tables: RefHashTable[] = [];
   readonly #undo = new BatchUndo();
   readonly #key0: number;
   readonly #key1: number;
@@ -91,8 +91,8 @@ export class Memtable implements Undoable {
     this.#key0 = hashKey0;
     this.#key1 = hashKey1;
     this.#arena = new Arena(pool);
-    this.filled = new BucketParts(this.#arena);
-    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new RefTable(pool.spareTables));
+    this.orderedKeys = new OrderedKeyIndex(this.#arena);
+    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new RefHashTable(pool.spareTables));
   }
 
   /** Keys held, tombstones included. */
@@ -121,7 +121,7 @@ export class Memtable implements Undoable {
   }
 
   /** The shards of the hash index, which together hold the ref of every key's newest entry. */
-  get tables(): readonly RefTable[] {
+  get tables(): readonly RefHashTable[] {
     return this.#tables;
   }
 
@@ -133,7 +133,7 @@ export class Memtable implements Undoable {
   /** Returns the arena address (ref) of the key's newest entry, or 0 if there is none. */
   find(key: EngineKey): number {
     const table = this.#tableOf(key.position);
-    const at = this.#place(table, key, this.hashOf(key));
+    const at = this.#slotOf(table, key, this.hashOf(key));
     return at < 0 ? 0 : table.refAt(at);
   }
 
@@ -149,7 +149,7 @@ export class Memtable implements Undoable {
    * cache misses one by one, whereas short loops of independent loads let the CPU overlap them. The hashes are computed
    * in a separate loop, so that more loads fit in the CPU's instruction window.
    */
-  fetch(keys: readonly EngineKey[], count: number): void {
+  prefetch(keys: readonly EngineKey[], count: number): void {
     const tables = this.#tables;
     for (let i = 0; i < count; i += 1) {
       const key = keys[i] as EngineKey;
@@ -157,14 +157,14 @@ export class Memtable implements Undoable {
       TABLES[i] = key.position >>> (32 - TABLE_BITS);
     }
     for (let i = 0; i < count; i += 1) {
-      const table = tables[TABLES[i] as number] as RefTable;
+      const table = tables[TABLES[i] as number] as RefHashTable;
       REFS[i] = table.refAt(table.first(HASHES[i] as number));
     }
     // Find each key's entry by probing until the stored hash matches. Checking only the first slot is not enough,
     // because collisions displace about a quarter of the keys.
     for (let i = 0; i < count; i += 1)
-      REFS[i] = (tables[TABLES[i] as number] as RefTable).firstWith(HASHES[i] as number);
-    prefetch(this.#arena.chunks, REFS, 0, count);
+      REFS[i] = (tables[TABLES[i] as number] as RefHashTable).firstWith(HASHES[i] as number);
+    prefetchEntries(this.#arena.chunks, REFS, 0, count);
   }
 
   /** Prefetches the key's hash slot into the CPU cache. */
@@ -174,7 +174,7 @@ export class Memtable implements Undoable {
   }
 
   /** Points `view` at the record of the memtable entry at address `ref`. */
-  show(ref: number, view: EntryView, pending: PendingBatches): void {
+  fillView(ref: number, view: EntryView, pending: PendingBatches): void {
     const words = this.#arena.wordsOf(ref);
     const at = offsetOf(ref);
     const lengthAndFlags = words.getInt32(at + 8, true);
@@ -199,9 +199,9 @@ export class Memtable implements Undoable {
     const keyBytes = key.end - keyStart;
     if (!entryHasKey(words, at, from, keyStart, keyBytes)) return false;
     const recordAt = at + ENTRY_HEAD_BYTES + keyBytes;
-    if (isTombstoneIn(words, recordAt) || isTombstoneIn(from, key.end)) return false;
+    if (isTombstoneInView(words, recordAt) || isTombstoneInView(from, key.end)) return false;
     if (!this.#claim(ref, words, at, end - key.end, batch >>> 0)) return false;
-    copyWords(from, key.end, end, words, recordAt);
+    copyViewBytes(from, key.end, end, words, recordAt);
     this.expiries.note(ref, words, recordAt);
     return true;
   }
@@ -213,7 +213,7 @@ export class Memtable implements Undoable {
    */
   visibleAt(newest: number, batch: number): number {
     let ref = newest;
-    while (ref !== 0 && isAbove(this.batchOf(ref), batch)) ref = this.previousOf(ref);
+    while (ref !== 0 && isNewerBatch(this.batchOf(ref), batch)) ref = this.previousOf(ref);
     return ref;
   }
 
@@ -263,15 +263,15 @@ export class Memtable implements Undoable {
     if (ref === found) return;
     words.setUint32(offset + 4, batch, true);
     this.#beginUndo(batch >>> 0);
-    this.#undo.linked(ref);
+    this.#undo.recordInsert(ref);
     const table = this.#tableOf(key.position);
     if (found === 0) {
       table.insert(this.hashOf(key), ref);
       this.#count += 1;
-      this.filled.at(key.bucket, key.position).add(ref);
+      this.orderedKeys.at(key.bucket, key.position).add(ref);
       return;
     }
-    table.replace(table.placeOf(this.hashOf(key), found), ref);
+    table.replace(table.slotOf(this.hashOf(key), found), ref);
     this.#markDead(found, true);
   }
 
@@ -287,25 +287,25 @@ export class Memtable implements Undoable {
     const oldBytes = words.getInt32(at + 12, true);
     const recordAt = this.recordAt(found);
     const { peakBytes, sizeBytes } = patch;
-    const fits = peakBytes <= entryRoomBytes(bytes, at) || (peakBytes === oldBytes && sizeBytes === oldBytes);
+    const fits = peakBytes <= entryCapacityBytes(bytes, at) || (peakBytes === oldBytes && sizeBytes === oldBytes);
     if (fits && this.#beginRewrite(found, words, at, sizeBytes, batch >>> 0)) {
       patch.applyTo(bytes, words, recordAt);
       return found;
     }
-    const roomBytes = roomFor(peakBytes, winnerType(bytes, recordAt) === PAGE);
+    const roomBytes = capacityFor(peakBytes, winnerType(bytes, recordAt) === PAGE);
     const key = this.keyOf(found, this.#scratch);
     const ref = this.stage(key, found, roomBytes, batch, false);
     const into = this.#arena.wordsOf(ref);
-    into.setUint8(offsetOf(ref) + 11, roomBytes / ROOM_UNIT_BYTES);
+    into.setUint8(offsetOf(ref) + 11, roomBytes / CAPACITY_UNIT_BYTES);
     into.setUint32(offsetOf(ref) + 12, sizeBytes, true);
-    copyWords(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
+    copyViewBytes(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
     patch.applyTo(this.#arena.bytesOf(ref), into, this.recordAt(ref));
     this.publish(ref, key, found, batch);
     return ref;
   }
 
   /** Discards the undo log. Recovery calls this, because writes replayed from the commit log are never rolled back. */
-  settle(): void {
+  discardUndo(): void {
     this.#undo.clear();
   }
 
@@ -320,14 +320,14 @@ export class Memtable implements Undoable {
   unlink(ref: number): void {
     const key = this.keyOf(ref, this.#scratch);
     const table = this.#tableOf(key.position);
-    const at = this.#place(table, key, this.hashOf(key));
+    const at = this.#slotOf(table, key, this.hashOf(key));
     assert(at >= 0 && table.refAt(at) === ref, 'only the newest entry of a key can be undone');
     const old = this.previousOf(ref);
     this.#markDead(ref, true);
     if (old === 0) {
       table.remove(at);
       this.#count -= 1;
-      this.filled.at(key.bucket, key.position).removeLast();
+      this.orderedKeys.at(key.bucket, key.position).removeLast();
     } else {
       table.replace(at, old);
       this.#markDead(old, false);
@@ -379,7 +379,7 @@ export class Memtable implements Undoable {
   }
 
   keyOf(ref: number, into: EngineKey): EngineKey {
-    return into.aimAt(this.bytesOf(ref), this.keyAt(ref), this.recordAt(ref));
+    return into.pointAtEncoded(this.bytesOf(ref), this.keyAt(ref), this.recordAt(ref));
   }
 
   /** Returns the memory to the pool. All refs become invalid. */
@@ -402,15 +402,15 @@ export class Memtable implements Undoable {
   /** Like `#claim`, for a record that is known to fit. */
   #beginRewrite(ref: number, words: DataView, at: number, recordBytes: number, batch: number): boolean {
     const before = words.getUint32(at + 4, true);
-    if (this.#protectedBatch >= 0 && !isAbove(before, this.#protectedBatch)) return false;
+    if (this.#protectedBatch >= 0 && !isNewerBatch(before, this.#protectedBatch)) return false;
     // Record the entry's old state in the undo log, so that this overwrite can be rolled back. This is needed only for
     // the first write to the entry in each log batch, because a rollback undoes the whole batch.
     if (before !== batch || this.#undoBatch !== batch) {
       this.#beginUndo(batch);
       const oldBytes = words.getInt32(at + 12, true);
       const recordAt = at + ENTRY_HEAD_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
-      if (!this.savesReplaced) this.#undo.rewritesLogged(ref, before, oldBytes);
-      else this.#undo.rewrites(ref, before, this.bytesOf(ref).subarray(recordAt, recordAt + oldBytes));
+      if (!this.savesReplaced) this.#undo.recordLoggedOverwrite(ref, before, oldBytes);
+      else this.#undo.recordOverwrite(ref, before, this.bytesOf(ref).subarray(recordAt, recordAt + oldBytes));
     }
     words.setUint32(at + 4, batch, true);
     words.setInt32(at + 12, recordBytes, true);
@@ -431,8 +431,8 @@ export class Memtable implements Undoable {
     this.#deadBytes += dead ? sizeBytes : -sizeBytes;
   }
 
-  #tableOf(position: number): RefTable {
-    return this.#tables[position >>> (32 - TABLE_BITS)] as RefTable;
+  #tableOf(position: number): RefHashTable {
+    return this.#tables[position >>> (32 - TABLE_BITS)] as RefHashTable;
   }
 
   /**
@@ -445,7 +445,7 @@ export class Memtable implements Undoable {
   }
 
   /** Returns the key's slot in the hash table, or -1 if the key is absent. */
-  #place(table: RefTable, key: EngineKey, hash: number): number {
+  #slotOf(table: RefHashTable, key: EngineKey, hash: number): number {
     for (let at = table.first(hash); ; at = table.next(at)) {
       const ref = table.refAt(at);
       if (ref === 0) return -1;
@@ -470,17 +470,17 @@ export class Memtable implements Undoable {
  * Returns the capacity for a record that a patch has outgrown. A page tends to grow until it is split, so it gets that
  * much at once. Many collections stay small, so a head's capacity only doubles.
  */
-function roomFor(peakBytes: number, isPage: boolean): number {
+function capacityFor(peakBytes: number, isPage: boolean): number {
   const wantedBytes = isPage ? peakBytes : peakBytes + Math.min(peakBytes, HEAD_SPARE_BYTES);
-  const stepBytes = isPage ? PAGE_ROOM_BYTES : ROOM_UNIT_BYTES;
-  return Math.min(Math.ceil(wantedBytes / stepBytes) * stepBytes, MAX_PATCHED_BYTES);
+  const stepBytes = isPage ? PAGE_CAPACITY_BYTES : CAPACITY_UNIT_BYTES;
+  return Math.min(Math.ceil(wantedBytes / stepBytes) * stepBytes, MAX_PATCHED_RECORD_BYTES);
 }
 
 /**
  * Whether log batch `batch` is newer than `other`, given only the low 32 bits of their numbers. Wraparound is handled
  * correctly, because the batches in one memtable are always less than 2^31 apart.
  */
-function isAbove(batch: number, other: number): boolean {
+function isNewerBatch(batch: number, other: number): boolean {
   return ((batch - other) | 0) > 0;
 }
 
@@ -502,7 +502,7 @@ class ChunkExpiries {
   note(ref: number, words: DataView, recordAt: number): void {
     // A record with several concurrent versions would have to be decoded to find its expiry time. To avoid that, treat
     // it as already expired (time 1), so that the next search for expired values examines its memory chunk.
-    const expiryMs = siblingCountIn(words, recordAt) > 1 ? 1 : winnerExpiresIn(words, recordAt);
+    const expiryMs = siblingCountInView(words, recordAt) > 1 ? 1 : winnerExpiryInView(words, recordAt);
     if (expiryMs !== 0) this.#lower(chunkOf(ref), expiryMs);
   }
 

@@ -15,12 +15,18 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Probe } from '@torc/base/ports/probe';
 import type { BlockCache } from '../cache/block-cache.ts';
-import { BlockRoom, readBlockInto, readBlockLater, readBlockNow, type TypedHandle } from '../sstable/block-io.ts';
+import {
+  BlockBuffers,
+  readBlockInto,
+  readBlockLater,
+  readBlockNow,
+  type TypedBlockHandle,
+} from '../sstable/block-io.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
-import { TurnPace } from '../turn-pace.ts';
-import { type BlockWant, NEEDS_DISK } from '../cursor.ts';
+import { InlineIoPolicy } from '../inline-io-policy.ts';
+import { type BlockRequest, NEEDS_DISK } from '../cursor.ts';
 
 export interface BlockStorePorts {
   readonly clock: Clock;
@@ -42,7 +48,7 @@ const TURN_BLOCKS = 128;
  * Maximum number of concurrent block reads on the thread pool. The limit bounds the work in one event-loop turn: many
  * reads may complete in the same turn, and each block is then decompressed on the event loop.
  */
-const MAX_ON_THE_POOL = 16;
+const MAX_POOL_READS = 16;
 
 const RENEWED_ENTRIES = 1024;
 
@@ -50,10 +56,10 @@ const RENEWED_ENTRIES = 1024;
  * A callback that waits to read from the disk. It is called once, with `true` if it may read synchronously now, or
  * `false` if it must use the thread pool.
  */
-export type SoonReader = (inTurn: boolean) => void;
+export type DeferredRead = (isInline: boolean) => void;
 
 export class BlockStore implements BlockSource {
-  readonly pace: TurnPace = new TurnPace(FAST_READ_MS);
+  readonly pace: InlineIoPolicy = new InlineIoPolicy(FAST_READ_MS);
   /** Called whenever a read finds a damaged block, before the read fails. */
   onDamage: ((error: DamageError) => void) | undefined;
   /**
@@ -61,37 +67,37 @@ export class BlockStore implements BlockSource {
    * budget for disk reads is used up. It reads them into a reused buffer and does not cache them, so a scan neither
    * evicts cached blocks nor creates garbage. A returned block is valid only until the next read.
    */
-  readonly passing: BlockSource = {
+  readonly uncached: BlockSource = {
     peek: (owner, handle) => this.peek(owner, handle) ?? (this.mayBlock ? this.#readInto(owner, handle) : undefined),
   };
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
-  readonly #room = new BlockRoom();
-  #held = new Map<string, { readonly block: Uint8Array; holders: number }>();
+  readonly #buffers = new BlockBuffers();
+  #pinned = new Map<string, { readonly block: Uint8Array; holders: number }>();
   /** Blocks to unpin at the end of the event-loop turn. */
-  readonly #leaving: BlockWant[] = [];
+  readonly #toUnpin: BlockRequest[] = [];
   #loading = new Map<string, Promise<Uint8Array>>();
   readonly #turnEnded = (): void => {
     this.#turnMs = 0;
     this.#turnBlocks = 0;
     // Unpin the blocks that are no longer needed. This must happen before `#cache.turnEnded()`, which lets the cache
     // reuse memory that a pinned block may still point into.
-    for (const want of this.#leaving.splice(0)) this.letGo(want);
-    this.#held = renewed(this.#held);
+    for (const want of this.#toUnpin.splice(0)) this.unpin(want);
+    this.#pinned = renewed(this.#pinned);
     this.#loading = renewed(this.#loading);
     this.#cache.turnEnded();
-    this.#inTurn = false;
+    this.#isWatchingTurn = false;
     // Resume the reads that were deferred for lack of read budget. Do so in a microtask, so that the remaining
     // end-of-turn callbacks run first. Those callbacks could otherwise invalidate the newly loaded blocks.
     if (this.#readers.length > 0) void Promise.resolve().then(this.#serve);
   };
-  #inTurn = false;
+  #isWatchingTurn = false;
   #turnMs = 0;
   #turnBlocks = 0;
   /** Readers waiting for an event-loop turn with read budget left. There is at most one per pending load. */
-  #readers: SoonReader[] = [];
+  #readers: DeferredRead[] = [];
   readonly #serve = (): void => this.#serveReaders();
-  #onThePool = 0;
+  #poolReads = 0;
   /** Reads waiting for a free slot on the thread pool. */
   readonly #poolWaits: (() => void)[] = [];
   #diskReads = 0;
@@ -112,8 +118,8 @@ export class BlockStore implements BlockSource {
 
   peek(owner: BlockOwner, handle: BlockHandle): Uint8Array | undefined {
     const block = this.#cache.get(owner.number, handle.offset);
-    if (block !== undefined || this.#held.size === 0) return block;
-    return this.#held.get(nameOf(owner, handle))?.block;
+    if (block !== undefined || this.#pinned.size === 0) return block;
+    return this.#pinned.get(nameOf(owner, handle))?.block;
   }
 
   /**
@@ -121,10 +127,10 @@ export class BlockStore implements BlockSource {
    * turn.
    */
   get mayBlock(): boolean {
-    return this.readsInTurn && this.#turnHasRoom;
+    return this.readsInline && this.#turnHasBudget;
   }
 
-  get #turnHasRoom(): boolean {
+  get #turnHasBudget(): boolean {
     if (this.#turnMs >= TURN_READ_MS || this.#turnBlocks >= TURN_BLOCKS) return false;
     return !this.#ports.probe.cruel('turn-has-no-room-for-reads');
   }
@@ -132,8 +138,8 @@ export class BlockStore implements BlockSource {
   /**
    * Whether disk reads are currently fast enough to run synchronously on the event loop instead of on the thread pool.
    */
-  get readsInTurn(): boolean {
-    return this.pace.inTurn && !this.#ports.probe.cruel('read-on-the-pool');
+  get readsInline(): boolean {
+    return this.pace.isInline && !this.#ports.probe.cruel('read-on-the-pool');
   }
 
   /**
@@ -141,9 +147,9 @@ export class BlockStore implements BlockSource {
    * otherwise in a later turn, in FIFO order. The first reader of each turn may exceed the budget, so no reader
    * starves.
    */
-  readSoon(read: SoonReader): void {
-    if (!this.readsInTurn) return read(false);
-    if (this.#readers.length === 0 && this.#turnHasRoom) return read(true);
+  readSoon(read: DeferredRead): void {
+    if (!this.readsInline) return read(false);
+    if (this.#readers.length === 0 && this.#turnHasBudget) return read(true);
     this.#ports.probe.reached('read-in-a-later-turn');
     this.#readers.push(read);
     this.#watchTurn();
@@ -155,17 +161,17 @@ export class BlockStore implements BlockSource {
     // Serve only the readers that are already waiting. A reader that calls `readSoon` again from its callback goes to
     // the back of the queue.
     this.#readers = [];
-    while (served < readers.length && (served === 0 || this.#turnHasRoom)) {
-      const read = readers[served] as SoonReader;
+    while (served < readers.length && (served === 0 || this.#turnHasBudget)) {
+      const read = readers[served] as DeferredRead;
       served += 1;
-      read(this.readsInTurn);
+      read(this.readsInline);
     }
     this.#readers = [...readers.slice(served), ...this.#readers];
     if (this.#readers.length > 0) this.#watchTurn();
   }
 
   /** Reads a block synchronously and caches it. The result is valid until the end of the event-loop turn. */
-  loadNow(want: BlockWant): Uint8Array {
+  loadNow(want: BlockRequest): Uint8Array {
     const { owner, handle } = want;
     const block = this.#readInto(owner, handle);
     return this.#keep(owner, handle, block) ?? block.slice();
@@ -174,7 +180,7 @@ export class BlockStore implements BlockSource {
   #readInto(owner: BlockOwner, handle: BlockHandle): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
     try {
-      const block = readBlockInto(this.#room, fileOf(owner), owner, handle, this.#ports.compressor);
+      const block = readBlockInto(this.#buffers, fileOf(owner), owner, handle, this.#ports.compressor);
       this.#measure(began);
       return block;
     } catch (error) {
@@ -187,7 +193,7 @@ export class BlockStore implements BlockSource {
    * Reads a block synchronously for a point lookup. Filters and indexes are always cached, data blocks only if the
    * cache admits them. The result is valid until the next read.
    */
-  loadForLookup(owner: BlockOwner, handle: TypedHandle): Uint8Array {
+  loadForLookup(owner: BlockOwner, handle: TypedBlockHandle): Uint8Array {
     (owner as Table).requireInside(handle);
     const block = this.#readInto(owner, handle);
     const isKept = handle.type !== BLOCK_DATA || this.#cache.admits(owner.number, handle.offset, block.length);
@@ -201,14 +207,17 @@ export class BlockStore implements BlockSource {
    * missing. The loaded blocks stay pinned until the lookup ends. Otherwise a full cache could evict one of them to
    * load the next.
    */
-  loadUntilAnswered(lookup: { readonly wants: BlockWant | undefined }, retry: (loaded: BlockWant) => number): number {
-    const want = lookup.wants as BlockWant;
-    this.hold(want, this.loadNow(want));
+  loadUntilAnswered(
+    lookup: { readonly wants: BlockRequest | undefined },
+    retry: (loaded: BlockRequest) => number,
+  ): number {
+    const want = lookup.wants as BlockRequest;
+    this.pin(want, this.loadNow(want));
     try {
       const code = retry(want);
       return code === NEEDS_DISK ? this.loadUntilAnswered(lookup, retry) : code;
     } finally {
-      this.letGo(want);
+      this.unpin(want);
     }
   }
 
@@ -216,7 +225,7 @@ export class BlockStore implements BlockSource {
    * Reads a block synchronously and caches it. Unlike the result of `loadNow`, the returned block stays valid after the
    * current event-loop turn.
    */
-  loadToHold({ owner, handle }: BlockWant): Uint8Array {
+  loadOwned({ owner, handle }: BlockRequest): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
     try {
       const block = readBlockNow(fileOf(owner), owner, handle, this.#ports.compressor);
@@ -230,15 +239,15 @@ export class BlockStore implements BlockSource {
   }
 
   #measure(began: number): void {
-    const took = this.#ports.clock.monotonicMs() - began;
-    this.pace.observe(took);
-    this.#turnMs += took;
+    const elapsedMs = this.#ports.clock.monotonicMs() - began;
+    this.pace.observe(elapsedMs);
+    this.#turnMs += elapsedMs;
     this.#turnBlocks += 1;
     this.#watchTurn();
   }
 
   /** Reads a block on the thread pool. Concurrent requests for the same block share one read. */
-  loadLater({ owner, handle }: BlockWant): Promise<Uint8Array> {
+  loadLater({ owner, handle }: BlockRequest): Promise<Uint8Array> {
     const name = nameOf(owner, handle);
     const loading = this.#loading.get(name);
     if (loading !== undefined) return loading;
@@ -251,7 +260,7 @@ export class BlockStore implements BlockSource {
   async #readOnThePool(owner: BlockOwner, handle: BlockHandle): Promise<Uint8Array> {
     // Limit the number of concurrent reads on the thread pool, as a semaphore would. `#poolReads` counts the slots in
     // use. If none is free, wait until a finishing read hands over its slot, which leaves the count unchanged.
-    if (this.#onThePool < MAX_ON_THE_POOL) this.#onThePool += 1;
+    if (this.#poolReads < MAX_POOL_READS) this.#poolReads += 1;
     else await new Promise<void>((resolve) => this.#poolWaits.push(resolve));
     try {
       const block = await readBlockLater(fileOf(owner), owner, handle, this.#ports.compressor);
@@ -262,30 +271,30 @@ export class BlockStore implements BlockSource {
       throw error;
     } finally {
       const next = this.#poolWaits.shift();
-      if (next === undefined) this.#onThePool -= 1;
+      if (next === undefined) this.#poolReads -= 1;
       else next();
     }
   }
 
   /** Pins a block until `unpin`, so that `peek` finds it even if the cache evicts it. */
-  hold({ owner, handle }: BlockWant, block: Uint8Array): void {
+  pin({ owner, handle }: BlockRequest, block: Uint8Array): void {
     const name = nameOf(owner, handle);
-    const held = this.#held.get(name);
-    if (held === undefined) this.#held.set(name, { block, holders: 1 });
+    const held = this.#pinned.get(name);
+    if (held === undefined) this.#pinned.set(name, { block, holders: 1 });
     else held.holders += 1;
   }
 
-  letGo({ owner, handle }: BlockWant): void {
+  unpin({ owner, handle }: BlockRequest): void {
     const name = nameOf(owner, handle);
-    const held = this.#held.get(name);
+    const held = this.#pinned.get(name);
     if (held === undefined) return;
     held.holders -= 1;
-    if (held.holders === 0) this.#held.delete(name);
+    if (held.holders === 0) this.#pinned.delete(name);
   }
 
   /** Unpins the blocks at the end of the event-loop turn, after the reads that waited for them have run. */
-  letGoLater(wants: readonly BlockWant[]): void {
-    for (const want of wants) this.#leaving.push(want);
+  unpinLater(wants: readonly BlockRequest[]): void {
+    for (const want of wants) this.#toUnpin.push(want);
     if (wants.length > 0) this.#watchTurn();
   }
 
@@ -302,8 +311,8 @@ export class BlockStore implements BlockSource {
   }
 
   #watchTurn(): void {
-    if (this.#inTurn) return;
-    this.#inTurn = true;
+    if (this.#isWatchingTurn) return;
+    this.#isWatchingTurn = true;
     this.#ports.clock.onTurnEnd(this.#turnEnded);
   }
 }

@@ -3,10 +3,10 @@
  * called windows. The cursor seeks from one window to the next instead of stepping through the entries in between.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
-import { FINISHED, Unfinished } from './unfinished.ts';
+import { NO_PENDING_CALL, InterruptedCall } from './interrupted-call.ts';
 
 export class BoundedCursor implements Cursor {
   readonly #inner: Cursor;
@@ -19,7 +19,7 @@ export class BoundedCursor implements Cursor {
    * start of the visible range with index `#at`.
    */
   #jumps = false;
-  readonly #unfinished = new Unfinished();
+  readonly #interrupted = new InterruptedCall();
 
   /**
    * The cursor shows the keys of `inner` that are in `range` but in none of the ranges in `holes`. `holes` must be
@@ -54,7 +54,7 @@ export class BoundedCursor implements Cursor {
     return this.#inner.recordEnd;
   }
 
-  get wants(): BlockWant | undefined {
+  get wants(): BlockRequest | undefined {
     return this.#inner.wants;
   }
 
@@ -63,14 +63,14 @@ export class BoundedCursor implements Cursor {
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
-    const { target } = this.#unfinished;
-    if (this.#unfinished.beginsSeek(key, start, end)) this.#beginSeek(target);
+    const { target } = this.#interrupted;
+    if (this.#interrupted.beginsSeek(key, start, end)) this.#beginSeek(target);
     if (this.#window() === undefined) return this.#finish(AT_END);
     return this.#forward(this.#jumps ? this.#toFirst() : this.#inner.seek(target.bytes, 0, target.end));
   }
 
   next(): CursorCode {
-    if (this.#unfinished.beginsStep()) this.#jumps = false;
+    if (this.#interrupted.beginsStep()) this.#jumps = false;
     if (this.#isAtEnd) return this.#finish(AT_END);
     return this.#forward(this.#jumps ? this.#toFirst() : this.#inner.next());
   }
@@ -104,7 +104,7 @@ export class BoundedCursor implements Cursor {
 
   #finish(code: CursorCode): CursorCode {
     if (code === NEEDS_DISK) return code;
-    this.#unfinished.call = FINISHED;
+    this.#interrupted.call = NO_PENDING_CALL;
     this.#isAtEnd = code === AT_END;
     return code;
   }

@@ -9,20 +9,27 @@
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Probe } from '@torc/base/ports/probe';
-import { winnerIsLive } from '@torc/base/record/single';
+import { winnerIsLive } from '@torc/base/record/encoded-record';
 import { RecordCache } from '../cache/record-cache.ts';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
-import type { BlockWant } from '../cursor.ts';
+import type { BlockRequest } from '../cursor.ts';
 import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
-import type { HeldMemtable, MemtableSet } from '../memtable/memtable-set.ts';
+import type { RefCountedMemtable, MemtableSet } from '../memtable/memtable-set.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { TableLookup } from '../sstable/table-lookup.ts';
-import type { TableShelf } from '../version/table-shelf.ts';
-import { isInRanges, type LiveTable, type Run, tableFor } from '../version/version.ts';
+import type { VersionSet } from '../version/version-set.ts';
+import { isInRanges, type LiveTable, type SortedRun, findTableForKey } from '../version/version.ts';
 import type { ReadTrace } from './read-trace.ts';
-import { FROM_ACTIVE, FROM_FROZEN, FROM_KEPT, FROM_RECORD_CACHE, FROM_TABLES, type RecordView } from './record-view.ts';
+import {
+  FROM_ACTIVE_MEMTABLE,
+  FROM_FROZEN_MEMTABLE,
+  FROM_FLUSHED_MEMTABLE,
+  FROM_RECORD_CACHE,
+  FROM_TABLES,
+  type RecordView,
+} from './record-view.ts';
 
 export const ABSENT = 0;
 export const FOUND = 1;
@@ -33,7 +40,7 @@ export type LookupCode = typeof ABSENT | typeof FOUND | typeof NEEDS_DISK;
 /** The components that a lookup searches. */
 export interface LookupParts {
   readonly memtables: MemtableSet;
-  readonly shelf: TableShelf;
+  readonly versionSet: VersionSet;
   readonly records: RecordCache;
   readonly blocks: BlockSource;
   readonly hashKey0: number;
@@ -44,7 +51,7 @@ export interface LookupParts {
 
 export class Lookup {
   /** The block to load. Set after `NEEDS_DISK`. */
-  wants: BlockWant | undefined;
+  wants: BlockRequest | undefined;
   readonly #parts: LookupParts;
   readonly #frozenIsDurable: boolean;
   readonly #inTable = new TableLookup();
@@ -56,7 +63,7 @@ export class Lookup {
    * absent keys tend to come in streaks. So if this is true, the next lookup checks that filter before it searches the
    * caches.
    */
-  #wasNew = false;
+  #wasAbsent = false;
   /** The address at which the last lookup found its record in the last flushed memtable or the record cache. */
   #cachedRef = 0;
 
@@ -69,69 +76,70 @@ export class Lookup {
   peek(key: EngineKey, view: RecordView, trace?: ReadTrace, blocks?: BlockSource): LookupCode {
     const { active } = this.#parts.memtables;
     const { memtable } = active;
-    const expectsNew = this.#wasNew && trace === undefined;
-    this.#wasNew = false;
-    if (expectsNew) this.#prefetchBelow(key);
+    const expectsNew = this.#wasAbsent && trace === undefined;
+    this.#wasAbsent = false;
+    if (expectsNew) this.#prefetchOlder(key);
     const ref = memtable.find(key);
     if (ref !== 0) {
-      view.from = FROM_ACTIVE;
-      memtable.show(ref, view, this.#parts.pending);
+      view.from = FROM_ACTIVE_MEMTABLE;
+      memtable.fillView(ref, view, this.#parts.pending);
       trace?.memtable(0, 'whole');
       return FOUND;
     }
     trace?.memtable(0, 'absent');
     view.clear();
-    if (!expectsNew || !this.#isNew(key)) return this.#below(key, view, trace, blocks ?? this.#parts.blocks);
-    view.pendingBatch = this.#parts.pending.below;
-    this.#wasNew = true;
+    if (!expectsNew || !this.#isCertainlyAbsent(key))
+      return this.#searchOlder(key, view, trace, blocks ?? this.#parts.blocks);
+    view.pendingBatch = this.#parts.pending.forUnknownBatch;
+    this.#wasAbsent = true;
     return ABSENT;
   }
 
   /** Implements `Engine.lend`. */
   lend({ from }: RecordView): DataView | undefined {
     if (from === FROM_RECORD_CACHE) return this.#parts.records.lend(this.#cachedRef);
-    return from === FROM_KEPT ? this.#parts.memtables.kept?.wordsOf(this.#cachedRef) : undefined;
+    return from === FROM_FLUSHED_MEMTABLE ? this.#parts.memtables.lastFlushed?.wordsOf(this.#cachedRef) : undefined;
   }
 
   /** Implements `Engine.prefetch`. */
-  fetch(keys: readonly EngineKey[], count: number): void {
-    this.#parts.memtables.active.memtable.fetch(keys, count);
-    if (this.#wasNew) for (let i = 0; i < count; i += 1) this.#prefetchBelow(keys[i] as EngineKey);
+  prefetch(keys: readonly EngineKey[], count: number): void {
+    this.#parts.memtables.active.memtable.prefetch(keys, count);
+    if (this.#wasAbsent) for (let i = 0; i < count; i += 1) this.#prefetchOlder(keys[i] as EngineKey);
   }
 
   /**
    * Prefetches the key's Bloom filter bits, and its hash slots in the frozen memtables, into the CPU cache. They are
-   * loaded while the active memtable is being searched, and are then read by `#isNew`.
+   * loaded while the active memtable is being searched, and are then read by `#isCertainlyAbsent`.
    */
-  #prefetchBelow(key: EngineKey): void {
-    this.#parts.shelf.current.known.prefetch(this.#hash(key));
+  #prefetchOlder(key: EngineKey): void {
+    this.#parts.versionSet.current.keyFilter.prefetch(this.#hash(key));
     for (const { memtable } of this.#parts.memtables.frozen) memtable.prefetchSlot(key);
   }
 
   /** Whether the key is certainly in no frozen memtable or table. The record cache may still hold its tombstone. */
-  #isNew(key: EngineKey): boolean {
-    const { known, unknownRuns } = this.#parts.shelf.current;
-    if (unknownRuns.length > 0 || known.mayHave(key.hash)) return false;
+  #isCertainlyAbsent(key: EngineKey): boolean {
+    const { keyFilter, unfilteredRuns: unknownRuns } = this.#parts.versionSet.current;
+    if (unknownRuns.length > 0 || keyFilter.mayHave(key.hash)) return false;
     for (const { memtable } of this.#parts.memtables.frozen) if (memtable.find(key) !== 0) return false;
     return true;
   }
 
   /** Continues a lookup that missed the active memtable. Searches the frozen memtables, the caches and the tables. */
-  #below(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
-    const { memtables, shelf, records } = this.#parts;
-    view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.below);
+  #searchOlder(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
+    const { memtables, versionSet, records } = this.#parts;
+    view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.forUnknownBatch);
     for (let at = 0; at < memtables.frozen.length; at += 1) {
-      const { memtable } = memtables.frozen[at] as HeldMemtable;
+      const { memtable } = memtables.frozen[at] as RefCountedMemtable;
       const ref = memtable.find(key);
       trace?.memtable(at + 1, ref === 0 ? 'absent' : 'whole');
       if (ref === 0) continue;
-      this.#await(view, memtable.batchOf(ref));
-      return showEntry(view, memtable, ref, FROM_FROZEN);
+      this.#setPendingBatch(view, memtable.batchOf(ref));
+      return showEntry(view, memtable, ref, FROM_FROZEN_MEMTABLE);
     }
-    if (memtables.kept !== undefined) {
-      const ref = (this.#cachedRef = findKept(memtables.kept, key));
+    if (memtables.lastFlushed !== undefined) {
+      const ref = (this.#cachedRef = findInLastFlushed(memtables.lastFlushed, key));
       trace?.keptMemtable(ref === 0 ? 'absent' : 'hit');
-      if (ref !== 0) return showEntry(view, memtables.kept, ref, FROM_KEPT);
+      if (ref !== 0) return showEntry(view, memtables.lastFlushed, ref, FROM_FLUSHED_MEMTABLE);
     }
     if (records.count > 0) {
       const ref = (this.#cachedRef = records.find(key, this.#hash(key)));
@@ -139,7 +147,7 @@ export class Lookup {
       if (ref !== 0)
         return show(view, records.bytesOf(ref), records.recordAt(ref), records.recordEnd(ref), FROM_RECORD_CACHE);
     }
-    return shelf.current.runs.length > 0 ? this.#tables(key, view, trace, blocks) : ABSENT;
+    return versionSet.current.runs.length > 0 ? this.#tables(key, view, trace, blocks) : ABSENT;
   }
 
   /**
@@ -147,22 +155,22 @@ export class Lookup {
    * durable. `batchLow` is the low 32 bits of that batch's number. This also applies to records in a frozen memtable,
    * whose newest batch may not be durable yet.
    */
-  #await(view: RecordView, batchLow: number): void {
+  #setPendingBatch(view: RecordView, batchLow: number): void {
     if (this.#frozenIsDurable) return;
     view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.of(batchLow));
   }
 
   #tables(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
-    const version = this.#parts.shelf.current;
+    const version = this.#parts.versionSet.current;
     const lookup = this.#inTable;
     lookup.hash = this.#hash(key);
     // Check the Bloom filter that covers all tables, to rule out an absent key without searching each sorted run. A
     // traced read omits this shortcut, so that its trace shows every sorted run.
-    const isNew = trace === undefined && !version.known.mayHave(lookup.hash);
-    this.#wasNew = isNew && version.unknownRuns.length === 0;
-    if (this.#wasNew) return ABSENT;
+    const isNew = trace === undefined && !version.keyFilter.mayHave(lookup.hash);
+    this.#wasAbsent = isNew && version.unfilteredRuns.length === 0;
+    if (this.#wasAbsent) return ABSENT;
     this.#writeKey(key);
-    for (const run of isNew ? version.unknownRuns : version.runs) {
+    for (const run of isNew ? version.unfilteredRuns : version.runs) {
       const code = this.#inRun(run, trace, blocks);
       if (code === NEEDS_DISK) {
         this.wants = lookup.wants;
@@ -173,9 +181,9 @@ export class Lookup {
     return ABSENT;
   }
 
-  #inRun(run: Run, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
+  #inRun(run: SortedRun, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
     const lookup = this.#inTable;
-    const live = tableFor(run, lookup.keyBytes, lookup.keyStart, lookup.keyEnd);
+    const live = findTableForKey(run, lookup.keyBytes, lookup.keyStart, lookup.keyEnd);
     if (live === undefined) {
       if (trace !== undefined)
         for (const { placed } of run.tables) trace.table(placed.meta.number, run.rank, 'outside its bounds');
@@ -218,7 +226,7 @@ export class Lookup {
     if (length > this.#keyBytes.length) this.#keyBytes = new Uint8Array(length * 2);
     writeKeyPrefix(this.#keyBytes, 0, key.bucket, key.position);
     copyBytes(key.bytes, key.start, key.end, this.#keyBytes, KEY_PREFIX_BYTES);
-    this.#inTable.aim(this.#keyBytes, 0, length, key.hash);
+    this.#inTable.pointAt(this.#keyBytes, 0, length, key.hash);
   }
 
   #hash(key: EngineKey): number {
@@ -230,7 +238,7 @@ export class Lookup {
 
 /**
  * A block source that reports each block found in memory to a `ReadTrace`. Blocks loaded from disk are reported by
- * `Reader` instead.
+ * `PointReader` instead.
  */
 class TracingSource implements BlockSource {
   trace: ReadTrace | undefined;
@@ -252,7 +260,7 @@ class TracingSource implements BlockSource {
  * for a miss. Tombstones and values with an expiry time count as misses. A compaction may have removed them from the
  * SSTables since the flush, so the cached entry could be out of date.
  */
-function findKept(kept: Memtable, key: EngineKey): number {
+function findInLastFlushed(kept: Memtable, key: EngineKey): number {
   const ref = kept.find(key);
   return ref !== 0 && winnerIsLive(kept.bytesOf(ref), kept.recordAt(ref), Number.POSITIVE_INFINITY) ? ref : 0;
 }

@@ -16,10 +16,10 @@
  * 3. Where `#order` is sorted, `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have the same key.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
-import { KEY_PREFIX_BYTES, prefixNumber } from '../key.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
+import { KEY_PREFIX_BYTES, keyPrefixAsNumber } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
-import { FINISHED, Unfinished } from './unfinished.ts';
+import { NO_PENDING_CALL, InterruptedCall } from './interrupted-call.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -82,7 +82,7 @@ export class MergeCursor implements Cursor {
    */
   #sought: number;
   #waiting: Cursor | undefined;
-  readonly #unfinished = new Unfinished();
+  readonly #interrupted = new InterruptedCall();
 
   /** `sources` must be ordered newest first. */
   constructor(sources: readonly Cursor[]) {
@@ -93,7 +93,7 @@ export class MergeCursor implements Cursor {
     this.#ties = new Uint8Array(sources.length + 1);
   }
 
-  get wants(): BlockWant | undefined {
+  get wants(): BlockRequest | undefined {
     return this.#waiting?.wants;
   }
 
@@ -102,12 +102,12 @@ export class MergeCursor implements Cursor {
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
-    if (this.#unfinished.beginsSeek(key, start, end)) this.#beginSeek();
-    return this.#seekAll(this.#unfinished.target);
+    if (this.#interrupted.beginsSeek(key, start, end)) this.#beginSeek();
+    return this.#seekAll(this.#interrupted.target);
   }
 
   next(): CursorCode {
-    this.#unfinished.beginsStep();
+    this.#interrupted.beginsStep();
     return this.#advance();
   }
 
@@ -214,7 +214,7 @@ export class MergeCursor implements Cursor {
    * cursors are at that same key.
    */
   #settle(): CursorCode {
-    this.#unfinished.call = FINISHED;
+    this.#interrupted.call = NO_PENDING_CALL;
     this.#waiting = undefined;
     if (this.#active === 0) return AT_END;
     const front = this.#sourceAt(0);
@@ -234,10 +234,10 @@ export class MergeCursor implements Cursor {
 
 /** Returns the key's prefix as a number, padding a shorter key with zeros. */
 function prefixOf(key: Uint8Array, start: number, end: number): number {
-  if (end - start >= KEY_PREFIX_BYTES) return prefixNumber(key, start);
+  if (end - start >= KEY_PREFIX_BYTES) return keyPrefixAsNumber(key, start);
   const padded = new Uint8Array(KEY_PREFIX_BYTES);
   padded.set(key.subarray(start, end));
-  return prefixNumber(padded, 0);
+  return keyPrefixAsNumber(padded, 0);
 }
 
 function compareKeys(a: Source, b: Source): number {

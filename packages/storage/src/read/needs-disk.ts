@@ -7,4 +7,6 @@ export class NeedsDisk extends Error {
   override readonly name = 'NeedsDisk';
 }
 
-export const NEEDS_LOAD: NeedsDisk = new NeedsDisk('the key is not in memory: load it from disk and retry the read');
+export const NEEDS_DISK_ERROR: NeedsDisk = new NeedsDisk(
+  'the key is not in memory: load it from disk and retry the read',
+);

@@ -6,13 +6,13 @@ const NO_BYTES = new Uint8Array(0);
 
 /** The `FROM_` constants say where a lookup found the record. `FROM_NOWHERE` means that it found none. */
 export const FROM_NOWHERE = 0;
-export const FROM_ACTIVE = 1;
-export const FROM_FROZEN = 2;
+export const FROM_ACTIVE_MEMTABLE = 1;
+export const FROM_FROZEN_MEMTABLE = 2;
 /**
  * The record was found in the most recently flushed memtable, which is kept as a read cache. The order of the `FROM_`
- * constants matters: a value >= `FROM_KEPT` means that the record is also stored in an SSTable.
+ * constants matters: a value >= `FROM_FLUSHED_MEMTABLE` means that the record is also stored in an SSTable.
  */
-export const FROM_KEPT = 3;
+export const FROM_FLUSHED_MEMTABLE = 3;
 export const FROM_RECORD_CACHE = 4;
 export const FROM_TABLES = 5;
 
@@ -43,7 +43,7 @@ export class RecordView {
   assume(ref: number, recordBytes: number): void {
     this.clear();
     this.ref = ref;
-    this.from = ref === 0 ? FROM_TABLES : FROM_ACTIVE;
+    this.from = ref === 0 ? FROM_TABLES : FROM_ACTIVE_MEMTABLE;
     this.end = recordBytes;
   }
 

@@ -3,9 +3,9 @@
  * time, so its cost does not depend on the number of tables.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
+import { AT_END, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../cursor.ts';
 import type { KeyBuffer } from './key-buffer.ts';
-import { FINISHED, Unfinished } from './unfinished.ts';
+import { NO_PENDING_CALL, InterruptedCall } from './interrupted-call.ts';
 import { MergeCursor } from './merge-cursor.ts';
 
 export interface RunTable {
@@ -28,7 +28,7 @@ export class RunCursor implements Cursor {
   #isAtEnd = true;
   /** Whether the cursor has advanced to another table, and has not yet reached that table's first entry. */
   #crosses = false;
-  readonly #unfinished = new Unfinished();
+  readonly #interrupted = new InterruptedCall();
 
   /**
    * `tables` must be in key order. A table's cursor may return a narrower range of keys than the table's `firstKey` and
@@ -62,7 +62,7 @@ export class RunCursor implements Cursor {
     return this.#cursor.recordEnd;
   }
 
-  get wants(): BlockWant | undefined {
+  get wants(): BlockRequest | undefined {
     return this.#cursor.wants;
   }
 
@@ -71,8 +71,8 @@ export class RunCursor implements Cursor {
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
-    const { target } = this.#unfinished;
-    if (this.#unfinished.beginsSeek(key, start, end)) {
+    const { target } = this.#interrupted;
+    if (this.#interrupted.beginsSeek(key, start, end)) {
       this.#crosses = false;
       this.#at = this.#tablesBelow(target);
     }
@@ -81,7 +81,7 @@ export class RunCursor implements Cursor {
   }
 
   next(): CursorCode {
-    if (this.#unfinished.beginsStep()) this.#crosses = false;
+    if (this.#interrupted.beginsStep()) this.#crosses = false;
     if (this.#isAtEnd) return this.#finish(AT_END);
     return this.#forward(this.#crosses ? this.#atFirst() : this.#cursor.next());
   }
@@ -98,7 +98,7 @@ export class RunCursor implements Cursor {
 
   #finish(code: CursorCode): CursorCode {
     if (code === NEEDS_DISK) return code;
-    this.#unfinished.call = FINISHED;
+    this.#interrupted.call = NO_PENDING_CALL;
     this.#isAtEnd = code === AT_END;
     return code;
   }

@@ -11,11 +11,11 @@ import { RunCursor } from './run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
-import type { HeldMemtable } from '../memtable/memtable-set.ts';
+import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
 import type { BlockSource } from '../sstable/block-source.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
-import type { Version } from '../version/table-shelf.ts';
-import type { Run } from '../version/version.ts';
+import type { Version } from '../version/version-set.ts';
+import type { SortedRun } from '../version/version.ts';
 
 const EVERYTHING: KeyRange = { from: new Uint8Array(0) };
 
@@ -49,7 +49,7 @@ export class Snapshots {
    * Pins the current data without committing it, which would cost a sync. The result has every key that exists now,
    * but may also show later writes, and writes that are rolled back. The caller must close it.
    */
-  takeLoose(): Snapshot {
+  takeUncommitted(): Snapshot {
     return new Snapshot(this.#parts, -1, () => {});
   }
 
@@ -63,9 +63,9 @@ export class Snapshots {
 
 export class Snapshot {
   readonly batch: number;
-  readonly active: HeldMemtable;
+  readonly active: RefCountedMemtable;
   readonly #parts: EngineParts;
-  readonly #memtables: readonly HeldMemtable[];
+  readonly #memtables: readonly RefCountedMemtable[];
   readonly #version: Version;
   readonly #closed: () => void;
   readonly #skipsMoved: boolean;
@@ -79,7 +79,7 @@ export class Snapshot {
     this.active = parts.memtables.active;
     this.#memtables = [this.active, ...parts.memtables.frozen];
     for (const held of this.#memtables) held.pin();
-    this.#version = parts.shelf.current;
+    this.#version = parts.versionSet.current;
     this.#version.pin();
   }
 
@@ -96,7 +96,7 @@ export class Snapshot {
   }
 
   /** The sorted runs of tables that this snapshot reads, newest first. */
-  get runs(): readonly Run[] {
+  get runs(): readonly SortedRun[] {
     return this.#version.runs;
   }
 
@@ -120,9 +120,9 @@ export class Snapshot {
  * while the cursor is in use.
  */
 export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
-  const { memtables, shelf } = parts;
+  const { memtables, versionSet } = parts;
   const sources = [memtables.active, ...memtables.frozen].map(({ memtable }) => new MemtableCursor(memtable));
-  const runs = shelf.current.runs.map((run) => runCursor(run, parts.blocks));
+  const runs = versionSet.current.runs.map((run) => runCursor(run, parts.blocks));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
 }
 
@@ -131,7 +131,7 @@ export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
  * detect. With it, the cursor wrongly skips keys that a compaction has moved to an older sorted run since the snapshot
  * was taken.
  */
-export function runCursor(run: Run, blocks: BlockSource, skipsMovedIn?: EngineParts): Cursor {
+export function runCursor(run: SortedRun, blocks: BlockSource, skipsMovedIn?: EngineParts): Cursor {
   const tables = run.tables.map(({ placed: { meta, holes }, table }) => ({
     firstKey: meta.firstKey,
     lastKey: meta.lastKey,

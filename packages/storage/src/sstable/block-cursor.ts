@@ -4,10 +4,10 @@
  * If `next` returns `false`, the cursor stays at its entry. Every loop moves forward through the block, so even a
  * corrupt block cannot cause an endless loop.
  */
-import { compareBytes, copyBytes, copyWords, readU32, wordsOf } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyViewBytes, readU32, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { BlockOwner } from './block-source.ts';
-import { restartsAt, seekRestart } from './data-block.ts';
+import { restartArrayOffset, seekRestart } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
 
@@ -25,8 +25,8 @@ export class BlockCursor {
   readonly entry: DataEntry = new DataEntry();
   readonly #owner: BlockOwner;
   #block: Uint8Array = NO_BYTES;
-  #words = wordsOf(this.bytes);
-  #keyWords = wordsOf(this.keyBytes);
+  #words = dataViewOf(this.bytes);
+  #keyWords = dataViewOf(this.keyBytes);
   #offset = 0;
   #copy: Uint8Array = NO_BYTES;
   #entriesEnd = 0;
@@ -42,10 +42,10 @@ export class BlockCursor {
   load(block: Uint8Array, offset: number, stays: boolean): void {
     this.#offset = offset;
     const bytes = stays ? block : this.#copied(block);
-    if (bytes !== this.bytes) this.#words = wordsOf(bytes);
+    if (bytes !== this.bytes) this.#words = dataViewOf(bytes);
     this.bytes = bytes;
     this.#block = bytes.subarray(0, block.length);
-    this.#entriesEnd = restartsAt(this.#block);
+    this.#entriesEnd = restartArrayOffset(this.#block);
     if (this.#entriesEnd < 0) throw this.#damaged();
     if (this.#restartOffset(0) !== 0) throw this.#damaged();
   }
@@ -93,9 +93,9 @@ export class BlockCursor {
       const larger = new Uint8Array(2 * keyEnd);
       copyBytes(this.keyBytes, 0, entry.shared, larger, 0);
       this.keyBytes = larger;
-      this.#keyWords = wordsOf(larger);
+      this.#keyWords = dataViewOf(larger);
     }
-    copyWords(this.#words, entry.suffixStart, entry.suffixEnd, this.#keyWords, entry.shared);
+    copyViewBytes(this.#words, entry.suffixStart, entry.suffixEnd, this.#keyWords, entry.shared);
     this.keyEnd = keyEnd;
   }
 

@@ -10,23 +10,23 @@ import type { Codec, Compressor } from '@torc/base/ports/compressor';
 import type { DiskFile } from '@torc/base/ports/disk';
 import type { BlockHandle, BlockOwner } from './block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from './limits.ts';
-import { BLOCK_TRAILER_BYTES, decodeTrailer, placedSeed } from './table-format.ts';
+import { BLOCK_TRAILER_BYTES, decodeTrailer, checksumSeedAt } from './table-format.ts';
 
 /** Blocks up to this size are read into reusable buffers. */
 const ROOM_BYTES = 64 * 1024;
 
 /** A block handle with the expected block type, which is verified on reading. */
-export interface TypedHandle extends BlockHandle {
+export interface TypedBlockHandle extends BlockHandle {
   readonly type?: number;
 }
 
 export function readBlockNow(
   file: DiskFile,
   owner: BlockOwner,
-  handle: TypedHandle,
+  handle: TypedBlockHandle,
   compressor: Compressor,
 ): Uint8Array {
-  const bytes = roomFor(owner, handle);
+  const bytes = allocateFor(owner, handle);
   const read = file.readNow(bytes, 0, bytes.length, handle.offset);
   return checkBlock(bytes, 0, read, owner, handle, compressor);
 }
@@ -35,17 +35,17 @@ export function readBlockNow(
  * Reusable buffers for a block's stored bytes and its decompressed bytes. A block read into them is valid until the
  * next read.
  */
-export class BlockRoom {
+export class BlockBuffers {
   readonly stored: Uint8Array = new Uint8Array(ROOM_BYTES);
   readonly raw: Uint8Array = new Uint8Array(ROOM_BYTES);
 }
 
 /** Like `readBlockNow`, but uses `room` if the block fits. Copy any data that must outlive the next read. */
 export function readBlockInto(
-  room: BlockRoom,
+  room: BlockBuffers,
   file: DiskFile,
   owner: BlockOwner,
-  handle: TypedHandle,
+  handle: TypedBlockHandle,
   compressor: Compressor,
 ): Uint8Array {
   if (handle.storedBytes > ROOM_BYTES) return readBlockNow(file, owner, handle, compressor);
@@ -56,10 +56,10 @@ export function readBlockInto(
 export async function readBlockLater(
   file: DiskFile,
   owner: BlockOwner,
-  handle: TypedHandle,
+  handle: TypedBlockHandle,
   compressor: Compressor,
 ): Promise<Uint8Array> {
-  const bytes = roomFor(owner, handle);
+  const bytes = allocateFor(owner, handle);
   const read = await file.readLater(bytes, 0, bytes.length, handle.offset);
   return checkBlock(bytes, 0, read, owner, handle, compressor);
 }
@@ -70,14 +70,14 @@ export function checkBlock(
   start: number,
   end: number,
   owner: BlockOwner,
-  handle: TypedHandle,
+  handle: TypedBlockHandle,
   compressor: Compressor,
   room?: Uint8Array,
 ): Uint8Array {
   if (end - start !== handle.storedBytes || end - start < BLOCK_TRAILER_BYTES) {
     throw damage(owner, handle, 'the file ends inside a block');
   }
-  const trailer = decodeTrailer(bytes, start, end, placedSeed(owner.seed, handle.offset));
+  const trailer = decodeTrailer(bytes, start, end, checksumSeedAt(owner.seed, handle.offset));
   if (typeof trailer === 'string') throw damage(owner, handle, trailer);
   const { codec, type, rawBytes } = trailer;
   if (handle.type !== undefined && handle.type !== type) {
@@ -111,7 +111,7 @@ function decompress(
  * Allocates a buffer large enough for a block as it is stored on disk. Throws if the block's size or offset is out of
  * range.
  */
-function roomFor(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+function allocateFor(owner: BlockOwner, handle: BlockHandle): Uint8Array {
   const { offset, storedBytes } = handle;
   if (storedBytes > MAX_RAW_BLOCK_BYTES + BLOCK_TRAILER_BYTES || !Number.isSafeInteger(offset + storedBytes)) {
     throw damage(owner, handle, `invalid block size ${storedBytes}`);

@@ -4,7 +4,7 @@
  *
  * This file has the builder and the point search. Iteration is in `block-cursor.ts`.
  */
-import { compareBytes, copyBytes, copyWords, readU32, wordsOf, writeU32 } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyViewBytes, readU32, dataViewOf, writeU32 } from '@torc/base/bytes';
 import { type DataEntry, ENTRY_OVERHEAD_BYTES, writeVarint } from './data-entry.ts';
 import { RESTART_INTERVAL } from './limits.ts';
 
@@ -17,7 +17,7 @@ const KEEP_BYTES = 8 * 1024 * 1024;
 
 export class DataBlockBuilder {
   #bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
-  #words = wordsOf(this.#bytes);
+  #words = dataViewOf(this.#bytes);
   entries = 0;
   #end = 0;
   #restarts: number[] = [];
@@ -40,12 +40,12 @@ export class DataBlockBuilder {
     let at = writeVarint(this.#bytes, this.#end, shared);
     at = writeVarint(this.#bytes, at, keyBytes - shared);
     at = writeVarint(this.#bytes, at, recordBytes * 2);
-    copyWords(words, shared, keyBytes, this.#words, at);
+    copyViewBytes(words, shared, keyBytes, this.#words, at);
     this.#end = at + keyBytes - shared;
   }
 
   record(words: DataView, start: number, end: number): void {
-    copyWords(words, start, end, this.#words, this.#end);
+    copyViewBytes(words, start, end, this.#words, this.#end);
     this.#end += end - start;
     this.entries += 1;
   }
@@ -62,7 +62,7 @@ export class DataBlockBuilder {
   }
 
   clear(): void {
-    if (this.#bytes.length > KEEP_BYTES) this.#buildIn(new Uint8Array(FIRST_BYTES));
+    if (this.#bytes.length > KEEP_BYTES) this.#setBuffer(new Uint8Array(FIRST_BYTES));
     this.entries = 0;
     this.#end = 0;
     this.#restarts = [];
@@ -71,17 +71,17 @@ export class DataBlockBuilder {
   #grow(needed: number): void {
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     copyBytes(this.#bytes, 0, this.#end, larger, 0);
-    this.#buildIn(larger);
+    this.#setBuffer(larger);
   }
 
-  #buildIn(bytes: Uint8Array): void {
+  #setBuffer(bytes: Uint8Array): void {
     this.#bytes = bytes;
-    this.#words = wordsOf(bytes);
+    this.#words = dataViewOf(bytes);
   }
 }
 
 /** Returns the offset of the restart array, where the entries end, or -1 if the block is malformed. */
-export function restartsAt(block: Uint8Array): number {
+export function restartArrayOffset(block: Uint8Array): number {
   if (block.length < 8) return -1;
   const count = readU32(block, block.length - 4);
   const at = block.length - 4 - 4 * count;
@@ -94,7 +94,7 @@ export function restartCount(block: Uint8Array): number {
 
 /**
  * Returns the last restart point whose key is at or below the key, 0 if there is none, or -1 if the block is malformed.
- * `entriesEnd` is the result of `restartsAt`.
+ * `entriesEnd` is the result of `restartArrayOffset`.
  */
 export function seekRestart(
   block: Uint8Array,
@@ -124,7 +124,7 @@ export function findInBlock(
   start: number,
   end: number,
 ): -1 | 0 | 1 {
-  const entriesEnd = restartsAt(block);
+  const entriesEnd = restartArrayOffset(block);
   if (entriesEnd < 0) return -1;
   const restart = seekRestart(block, entriesEnd, entry, key, start, end);
   if (restart < 0) return -1;

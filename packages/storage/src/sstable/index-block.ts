@@ -16,9 +16,9 @@ import type { BlockHandle } from './block-source.ts';
 const HANDLE_BYTES = 12;
 /** Size of the fixed part of an index entry, which precedes the entry's separator key. */
 export const INDEX_ENTRY_BYTES: number = HANDLE_BYTES;
-export const TOP_ENTRY_BYTES: number = 2 * HANDLE_BYTES;
+export const TOP_INDEX_ENTRY_BYTES: number = 2 * HANDLE_BYTES;
 /** Offset of the index handle in a top index entry. The filter handle is at offset 0. */
-export const TOP_INDEX_HANDLE: number = HANDLE_BYTES;
+export const INDEX_HANDLE_OFFSET: number = HANDLE_BYTES;
 
 const FIRST_BYTES = 16 * 1024;
 
@@ -119,7 +119,7 @@ export function indexLowerBound(
 }
 
 /** Whether the entries are contiguous and their separators ascend. */
-export function indexIsSound(block: Uint8Array, entryBytes: number): boolean {
+export function isValidIndex(block: Uint8Array, entryBytes: number): boolean {
   const count = indexCount(block);
   if (count < 0 || indexEntryAt(block, count, 0) !== 0) return false;
   const entriesEnd = block.length - 4 - 4 * count;

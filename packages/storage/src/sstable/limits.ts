@@ -5,7 +5,7 @@ import { KEY_PREFIX_BYTES } from '../key.ts';
 export const MAX_KEY_BYTES: number = 64 * 1024 + KEY_PREFIX_BYTES;
 export const MAX_RECORD_BYTES: number = 32 * 1024 * 1024;
 /** The largest `TableSettings.blockBytes`. */
-export const MAX_BLOCK_SETTING_BYTES: number = 4 * 1024 * 1024;
+export const MAX_TARGET_BLOCK_BYTES: number = 4 * 1024 * 1024;
 /** Maximum uncompressed size of a block. It fits a nearly full data block plus the largest entry. */
 export const MAX_RAW_BLOCK_BYTES: number = 64 * 1024 * 1024;
 
@@ -25,4 +25,4 @@ export interface PartitionLimits {
 export const PARTITION_LIMITS: PartitionLimits = { entries: 4096, dataBytes: 2 * 1024 * 1024 };
 
 /** Minimum size of each write to a table file, except the last. */
-export const WRITE_PIECE_BYTES: number = 256 * 1024;
+export const MIN_WRITE_BYTES: number = 256 * 1024;

@@ -1,5 +1,5 @@
 /** The file names of the tables (SSTables) in a data directory. */
-import { numberedName, numbersAfter } from '../numbered-names.ts';
+import { numberedName, parseNumberedNames } from '../numbered-names.ts';
 
 const TABLE = 'table-';
 
@@ -9,5 +9,5 @@ export function tableName(number: number): string {
 
 /** Returns the numbers of the tables in a directory listing, in ascending order. */
 export function tableNumbers(names: readonly string[]): number[] {
-  return numbersAfter(TABLE, names);
+  return parseNumberedNames(TABLE, names);
 }

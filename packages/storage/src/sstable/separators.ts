@@ -9,7 +9,7 @@ export function separatorAt(block: Uint8Array, count: number, i: number, entryBy
 }
 
 /** Returns the smallest key above `key`. */
-export function behind(key: Uint8Array): Uint8Array {
+export function successorKey(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;

@@ -10,18 +10,18 @@ import { compareBytes, equalBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { KeyRange } from '../key.ts';
-import { readBlockNow, type TypedHandle } from './block-io.ts';
+import { readBlockNow, type TypedBlockHandle } from './block-io.ts';
 import {
   handleBytes,
   handleOffset,
   INDEX_ENTRY_BYTES,
   indexCount,
   indexEntryAt,
-  indexIsSound,
-  TOP_ENTRY_BYTES,
-  TOP_INDEX_HANDLE,
+  isValidIndex,
+  TOP_INDEX_ENTRY_BYTES,
+  INDEX_HANDLE_OFFSET,
 } from './index-block.ts';
-import { behind, separatorAt } from './separators.ts';
+import { successorKey, separatorAt } from './separators.ts';
 import {
   BLOCK_DATA,
   BLOCK_FILTER,
@@ -109,13 +109,13 @@ export function dataBlockAt(table: Table, offset: number, compressor: Compressor
 
 /** Returns the range from the table's first key to its last, inclusive. */
 export function rangeOfTable({ meta }: Pick<Table, 'meta'>): KeyRange {
-  return { from: meta.firstKey, to: behind(meta.lastKey) };
+  return { from: meta.firstKey, to: successorKey(meta.lastKey) };
 }
 
 interface Partition {
   readonly number: number;
-  readonly filter: TypedHandle;
-  readonly index: TypedHandle;
+  readonly filter: TypedBlockHandle;
+  readonly index: TypedBlockHandle;
   readonly separator: Uint8Array;
   readonly range: KeyRange;
 }
@@ -123,14 +123,15 @@ interface Partition {
 function partitionAt(table: Table, i: number): Partition {
   const { topIndex, partitions } = table;
   const at = indexEntryAt(topIndex, partitions, i);
-  const separator = separatorAt(topIndex, partitions, i, TOP_ENTRY_BYTES);
-  const from = i === 0 ? table.meta.firstKey : behind(separatorAt(topIndex, partitions, i - 1, TOP_ENTRY_BYTES));
+  const separator = separatorAt(topIndex, partitions, i, TOP_INDEX_ENTRY_BYTES);
+  const from =
+    i === 0 ? table.meta.firstKey : successorKey(separatorAt(topIndex, partitions, i - 1, TOP_INDEX_ENTRY_BYTES));
   return {
     number: i,
     filter: handleAt(topIndex, at, BLOCK_FILTER),
-    index: handleAt(topIndex, at + TOP_INDEX_HANDLE, BLOCK_INDEX),
+    index: handleAt(topIndex, at + INDEX_HANDLE_OFFSET, BLOCK_INDEX),
     separator,
-    range: { from, to: behind(separator) },
+    range: { from, to: successorKey(separator) },
   };
 }
 
@@ -162,7 +163,7 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
   const { index, range, separator, number } = partition;
   table.requireInside(index);
   const bytes = readBlockNow(table.file, table, index, compressor);
-  if (!indexIsSound(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
+  if (!isValidIndex(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
   const count = indexCount(bytes);
   const last = separatorAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
   if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
@@ -170,7 +171,7 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
   }
   let { from } = range;
   for (let i = 0; i < count; i += 1) {
-    const to = behind(separatorAt(bytes, count, i, INDEX_ENTRY_BYTES));
+    const to = successorKey(separatorAt(bytes, count, i, INDEX_ENTRY_BYTES));
     const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_DATA);
     requireListed(table, index, handle);
     if (compare(from, to) >= 0) throw damaged(table, index, 'an index block has keys below the start of its key range');
@@ -181,17 +182,17 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
 }
 
 /** Checks that a data block precedes its index and is inside the file. */
-function requireListed(table: Table, index: TypedHandle, handle: TypedHandle): void {
+function requireListed(table: Table, index: TypedBlockHandle, handle: TypedBlockHandle): void {
   if (handle.offset + handle.storedBytes > index.offset)
     throw damaged(table, index, 'an index block points past its own offset: data blocks must precede their index');
   table.requireInside(handle);
 }
 
-function damaged(table: Table, { offset }: TypedHandle, detail: string): DamageError {
+function damaged(table: Table, { offset }: TypedBlockHandle, detail: string): DamageError {
   return new DamageError(table.path, offset, detail);
 }
 
-function handleAt(block: Uint8Array, at: number, type: number): TypedHandle {
+function handleAt(block: Uint8Array, at: number, type: number): TypedBlockHandle {
   return { offset: handleOffset(block, at), storedBytes: handleBytes(block, at), type };
 }
 

@@ -11,10 +11,10 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import { BlockCursor } from './block-cursor.ts';
-import { BlockHoles } from './block-holes.ts';
+import { ObsoleteBlocks } from './obsolete-blocks.ts';
 import type { BlockSource } from './block-source.ts';
 import {
   handleBytes,
@@ -23,7 +23,7 @@ import {
   indexCount,
   indexEntryAt,
   indexLowerBound,
-  TOP_INDEX_HANDLE,
+  INDEX_HANDLE_OFFSET,
 } from './index-block.ts';
 import { BLOCK_DATA, BLOCK_INDEX } from './table-format.ts';
 import type { Table } from './table.ts';
@@ -36,12 +36,12 @@ const MAX_HELD = 8;
 const NO_HOLES: readonly KeyRange[] = [];
 
 export class TableCursor implements Cursor {
-  wants: BlockWant | undefined = undefined;
+  wants: BlockRequest | undefined = undefined;
   readonly #table: Table;
   readonly #source: BlockSource;
-  readonly #holes: BlockHoles;
-  #here: BlockCursor;
-  #there: BlockCursor;
+  readonly #holes: ObsoleteBlocks;
+  #current: BlockCursor;
+  #spare: BlockCursor;
   #isAtEntry = false;
   /**
    * These three fields locate the cursor's current block: the number of its index partition, its position in that
@@ -71,12 +71,12 @@ export class TableCursor implements Cursor {
    */
   #held: Uint8Array[] = [];
   #heldOffsets: number[] = [];
-  readonly #aim = { offset: 0, storedBytes: 0, type: 0 };
+  readonly #handle = { offset: 0, storedBytes: 0, type: 0 };
   /**
    * Whether the block that `#fetch` last returned belongs to this cursor. If so, its bytes will not be overwritten and
    * need not be copied.
    */
-  #stays = false;
+  #ownsBlock = false;
 
   /**
    * `holes` are key ranges in which the table's entries are obsolete. Blocks that lie entirely within them are skipped
@@ -84,14 +84,14 @@ export class TableCursor implements Cursor {
    */
   constructor(table: Table, source: BlockSource, holes: readonly KeyRange[] = NO_HOLES) {
     this.#table = table;
-    this.#holes = new BlockHoles(table, holes);
+    this.#holes = new ObsoleteBlocks(table, holes);
     this.#source = source;
-    this.#here = new BlockCursor(table);
-    this.#there = new BlockCursor(table);
+    this.#current = new BlockCursor(table);
+    this.#spare = new BlockCursor(table);
   }
 
   get keyBytes(): Uint8Array {
-    return this.#here.keyBytes;
+    return this.#current.keyBytes;
   }
 
   get keyStart(): number {
@@ -99,19 +99,19 @@ export class TableCursor implements Cursor {
   }
 
   get keyEnd(): number {
-    return this.#here.keyEnd;
+    return this.#current.keyEnd;
   }
 
   get recordBytes(): Uint8Array {
-    return this.#here.bytes;
+    return this.#current.bytes;
   }
 
   get recordStart(): number {
-    return this.#here.entry.recordStart;
+    return this.#current.entry.recordStart;
   }
 
   get recordEnd(): number {
-    return this.#here.entry.recordEnd;
+    return this.#current.entry.recordEnd;
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
@@ -119,13 +119,13 @@ export class TableCursor implements Cursor {
     if (partition === this.#table.partitions) return this.#end();
     if (this.#holes.hasPartition(partition)) return this.#following(partition, 0, 0);
     if (!this.#toKey(partition, key, start, end)) return NEEDS_DISK;
-    if (!this.#isInHole && this.#there.seek(key, start, end)) return this.#arrive();
+    if (!this.#isInHole && this.#spare.seek(key, start, end)) return this.#switchBlock();
     return this.#following(partition, this.#toBlock, this.#toBlocks);
   }
 
   next(): CursorCode {
     if (!this.#isAtEntry) return AT_END;
-    if (this.#here.next()) return AT_ENTRY;
+    if (this.#current.next()) return AT_ENTRY;
     return this.#following(this.#partition, this.#block, this.#blocks);
   }
 
@@ -157,8 +157,8 @@ export class TableCursor implements Cursor {
       }
       if (!this.#toPlace(partition, block)) return NEEDS_DISK;
       if (!this.#isInHole) {
-        this.#there.first();
-        return this.#arrive();
+        this.#spare.first();
+        return this.#switchBlock();
       }
       blocks = this.#toBlocks;
     }
@@ -166,7 +166,7 @@ export class TableCursor implements Cursor {
 
   /**
    * Finds the data block of an index partition that may hold the key, and loads it into the spare block cursor
-   * (`#there`). Returns `false` if a disk read is needed first.
+   * (`#spare`). Returns `false` if a disk read is needed first.
    */
   #toKey(partition: number, key: Uint8Array, start: number, end: number): boolean {
     const index = this.#fetchIndex(partition);
@@ -177,12 +177,12 @@ export class TableCursor implements Cursor {
   #toPlace(partition: number, block: number): boolean {
     let index = this.#fetchIndex(partition);
     if (index === undefined) return false;
-    if (!this.#stays) {
+    if (!this.#ownsBlock) {
       // Keep a copy of the index. A scan needs it after every data block, and a block source without a cache would read
       // it from the disk each time.
       index = index.slice();
       this.#index = index;
-      this.#indexOffset = this.#aim.offset;
+      this.#indexOffset = this.#handle.offset;
     }
     return this.#load(index, partition, block);
   }
@@ -192,13 +192,13 @@ export class TableCursor implements Cursor {
     // In a valid table, the search always finds a block. The top-level index selects an index partition whose separator
     // key is at or above the search key, and that partition's last block has the same separator key.
     if (block < 0 || block >= count) {
-      throw new DamageError(this.#table.path, this.#aim.offset, 'malformed index block');
+      throw new DamageError(this.#table.path, this.#handle.offset, 'malformed index block');
     }
     this.#isInHole = this.#holes.hasBlock(index, partition, block);
     if (!this.#isInHole) {
       const bytes = this.#fetch(index, indexEntryAt(index, count, block), BLOCK_DATA);
       if (bytes === undefined) return false;
-      this.#there.load(bytes, this.#aim.offset, this.#stays);
+      this.#spare.load(bytes, this.#handle.offset, this.#ownsBlock);
     }
     this.#toPartition = partition;
     this.#toBlock = block;
@@ -208,7 +208,7 @@ export class TableCursor implements Cursor {
 
   #fetchIndex(partition: number): Uint8Array | undefined {
     const top = this.#table.topIndex;
-    const at = indexEntryAt(top, this.#table.partitions, partition) + TOP_INDEX_HANDLE;
+    const at = indexEntryAt(top, this.#table.partitions, partition) + INDEX_HANDLE_OFFSET;
     return this.#fetch(top, at, BLOCK_INDEX);
   }
 
@@ -217,26 +217,26 @@ export class TableCursor implements Cursor {
    */
   #fetch(from: Uint8Array, at: number, type: number): Uint8Array | undefined {
     const offset = handleOffset(from, at);
-    this.#aim.offset = offset;
-    this.#aim.storedBytes = handleBytes(from, at);
-    this.#aim.type = type;
-    this.#stays = true;
+    this.#handle.offset = offset;
+    this.#handle.storedBytes = handleBytes(from, at);
+    this.#handle.type = type;
+    this.#ownsBlock = true;
     if (offset === this.#indexOffset) return this.#index;
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) return this.#held[held];
-    this.#stays = false;
-    const found = this.#source.peek(this.#table, this.#aim);
+    this.#ownsBlock = false;
+    const found = this.#source.peek(this.#table, this.#handle);
     if (found !== undefined) return found;
-    const handle = { ...this.#aim };
+    const handle = { ...this.#handle };
     this.#table.requireInside(handle);
     this.wants = { owner: this.#table, handle };
     return undefined;
   }
 
-  #arrive(): typeof AT_ENTRY {
-    const left = this.#here;
-    this.#here = this.#there;
-    this.#there = left;
+  #switchBlock(): typeof AT_ENTRY {
+    const left = this.#current;
+    this.#current = this.#spare;
+    this.#spare = left;
     this.#isAtEntry = true;
     this.#partition = this.#toPartition;
     this.#block = this.#toBlock;
@@ -259,7 +259,7 @@ export class TableCursor implements Cursor {
     this.wants = undefined;
     if (this.#held.length === 0) return;
     const top = this.#table.topIndex;
-    const offset = handleOffset(top, indexEntryAt(top, this.#table.partitions, this.#partition) + TOP_INDEX_HANDLE);
+    const offset = handleOffset(top, indexEntryAt(top, this.#table.partitions, this.#partition) + INDEX_HANDLE_OFFSET);
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) {
       this.#index = this.#held[held];

@@ -3,13 +3,13 @@ import { copyBytes } from '@torc/base/bytes';
 import type { Codec, Compressor } from '@torc/base/ports/compressor';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { BlockHandle } from './block-source.ts';
-import { WRITE_PIECE_BYTES } from './limits.ts';
-import { PIECE_BYTES, type PieceMemory } from './piece-memory.ts';
+import { MIN_WRITE_BYTES } from './limits.ts';
+import { IO_BUFFER_BYTES, type IoBufferPool } from './io-buffer-pool.ts';
 import {
   BLOCK_TRAILER_BYTES,
   encodeTableFooter,
   encodeTableHeader,
-  placedSeed,
+  checksumSeedAt,
   sealBlock,
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
@@ -27,7 +27,7 @@ const ROOM = new Uint8Array(64 * 1024);
 export class TableFile {
   readonly #file: DiskFile;
   readonly #seed: number;
-  readonly #pieces: PieceMemory;
+  readonly #bufferPool: IoBufferPool;
   /**
    * The write buffer. It normally comes from the buffer pool, but is replaced by a larger array for a block that does
    * not fit. It is empty once the file is closed.
@@ -38,10 +38,10 @@ export class TableFile {
   #syncedBytes = 0;
 
   /** Creates the file and buffers its header. */
-  constructor(disk: Disk, path: string, id: TableFileId, pieces: PieceMemory) {
+  constructor(disk: Disk, path: string, id: TableFileId, bufferPool: IoBufferPool) {
     this.#file = disk.create(path);
-    this.#pieces = pieces;
-    this.#buffer = pieces.take();
+    this.#bufferPool = bufferPool;
+    this.#buffer = bufferPool.take();
     this.#seed = encodeTableHeader(id, this.#buffer);
     this.#used = TABLE_HEADER_BYTES;
   }
@@ -66,9 +66,9 @@ export class TableFile {
     const at = this.#reserve(handle.storedBytes);
     copyBytes(stored, 0, stored.length, this.#buffer, at);
     const trailer = { codec: used, type, rawBytes: payload.length };
-    sealBlock(this.#buffer, at, at + stored.length, trailer, placedSeed(this.#seed, handle.offset));
+    sealBlock(this.#buffer, at, at + stored.length, trailer, checksumSeedAt(this.#seed, handle.offset));
     this.#used += handle.storedBytes;
-    if (this.#used >= WRITE_PIECE_BYTES) this.#write();
+    if (this.#used >= MIN_WRITE_BYTES) this.#write();
     return handle;
   }
 
@@ -106,11 +106,11 @@ export class TableFile {
       this.#syncedBytes = this.#writtenBytes;
     }
     // Discard a buffer that was enlarged for one large block.
-    if (this.#buffer.length > PIECE_BYTES) this.#setBuffer(this.#pieces.take());
+    if (this.#buffer.length > IO_BUFFER_BYTES) this.#setBuffer(this.#bufferPool.take());
   }
 
   #setBuffer(buffer: Uint8Array): void {
-    if (this.#buffer.length === PIECE_BYTES) this.#pieces.give(this.#buffer);
+    if (this.#buffer.length === IO_BUFFER_BYTES) this.#bufferPool.give(this.#buffer);
     this.#buffer = buffer;
   }
 }

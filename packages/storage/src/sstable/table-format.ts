@@ -76,14 +76,14 @@ export function encodeTableFooter(footer: TableFooter, seed: number, into: Uint8
   writeU32(into, at + 32, TABLE_FORMAT_VERSION);
   writeU32(into, at + 52, MAGIC_LOW);
   writeU32(into, at + 56, MAGIC_HIGH);
-  const placed = placedSeed(seed, footer.fileBytes - TABLE_FOOTER_BYTES);
+  const placed = checksumSeedAt(seed, footer.fileBytes - TABLE_FOOTER_BYTES);
   writeU32(into, at + 60, crc32c(into, at, at + 60, placed));
 }
 
 /** Decodes the footer from the last bytes of a file. Returns an error description if it is invalid. */
 export function decodeTableFooter(bytes: Uint8Array, seed: number, fileBytes: number): TableFooter | string {
   if (readU32(bytes, 52) !== MAGIC_LOW || readU32(bytes, 56) !== MAGIC_HIGH) return 'the footer is missing';
-  const placed = placedSeed(seed, fileBytes - TABLE_FOOTER_BYTES);
+  const placed = checksumSeedAt(seed, fileBytes - TABLE_FOOTER_BYTES);
   if (crc32c(bytes, 0, 60, placed) !== readU32(bytes, 60)) return 'the checksum of the footer is wrong';
   const version = readU32(bytes, 32);
   if (version !== TABLE_FORMAT_VERSION)
@@ -104,7 +104,7 @@ export interface BlockTrailer {
 
 /**
  * Completes a block by appending its trailer after the payload, which is in `[start, payloadEnd)`. `placed` is the seed
- * for the trailer's checksum, which `placedSeed` derives from the block's file offset.
+ * for the trailer's checksum, which `checksumSeedAt` derives from the block's file offset.
  */
 export function sealBlock(
   bytes: Uint8Array,
@@ -122,7 +122,7 @@ export function sealBlock(
 
 /**
  * Verifies the block in `[start, end)`, and returns its trailer or an error description. `placed` is the checksum seed
- * for the block's file offset, from `placedSeed`.
+ * for the block's file offset, from `checksumSeedAt`.
  */
 export function decodeTrailer(bytes: Uint8Array, start: number, end: number, placed: number): BlockTrailer | string {
   const at = end - BLOCK_TRAILER_BYTES;
@@ -136,7 +136,7 @@ export function decodeTrailer(bytes: Uint8Array, start: number, end: number, pla
 const OFFSET = new Uint8Array(8);
 
 /** Derives the checksum seed for a file offset from the file's seed. */
-export function placedSeed(seed: number, offset: number): number {
+export function checksumSeedAt(seed: number, offset: number): number {
   writeU53(OFFSET, 0, offset);
   return crc32c(OFFSET, 0, 8, seed);
 }

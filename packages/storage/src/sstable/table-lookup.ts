@@ -1,7 +1,7 @@
 /** The input and result of a point lookup in a table. One object is reused for many lookups. */
-import type { BlockWant } from '../cursor.ts';
+import type { BlockRequest } from '../cursor.ts';
 
-export const NOT_HERE = 0;
+export const NOT_FOUND = 0;
 export const FOUND = 1;
 /** The same value as the cursors' `NEEDS_DISK`. */
 export { NEEDS_DISK } from '../cursor.ts';
@@ -29,12 +29,12 @@ export class TableLookup {
   recordStart = 0;
   recordEnd = 0;
   /** The block to load. Set after `NEEDS_DISK`. */
-  wants: BlockWant | undefined = undefined;
+  wants: BlockRequest | undefined = undefined;
 
   filterVerdict: FilterVerdict = 'none';
   found = false;
 
-  aim(keyBytes: Uint8Array, keyStart: number, keyEnd: number, hash: number): this {
+  pointAt(keyBytes: Uint8Array, keyStart: number, keyEnd: number, hash: number): this {
     this.keyBytes = keyBytes;
     this.keyStart = keyStart;
     this.keyEnd = keyEnd;

@@ -44,7 +44,7 @@ export interface TableMeta {
 }
 
 /** The numeric fields of `TableMeta`, in the order in which the properties block and the manifest store them. */
-export const META_NUMBERS = [
+export const NUMERIC_META_FIELDS = [
   'number',
   'fileBytes',
   'entries',
@@ -62,7 +62,7 @@ export const META_NUMBERS = [
   'indexBytes',
 ] as const;
 
-export type MetaNumbers = Record<(typeof META_NUMBERS)[number], number>;
+export type NumericTableMeta = Record<(typeof NUMERIC_META_FIELDS)[number], number>;
 
 /** Settings for writing a table. Readers do not need to know the block size, filter size or codec. */
 export interface TableSettings {

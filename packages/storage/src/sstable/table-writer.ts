@@ -8,13 +8,13 @@
  * After a `DiskError`, only `abandon` may be called. The caller renames the file and syncs the directory.
  */
 import { assert } from '@torc/base/assert';
-import { wordsOf } from '@torc/base/bytes';
+import { dataViewOf } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
-import { WINNER_BYTES } from '@torc/base/record/codec';
+import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { buildFilter } from '../filter/bloom.ts';
-import type { KnownKeys } from '../filter/known-keys.ts';
+import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import { storedKeyHash } from '../key-hash.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { removeIfPossible } from '../remove-files.ts';
@@ -22,16 +22,16 @@ import type { BlockHandle } from './block-source.ts';
 import { DataBlockBuilder } from './data-block.ts';
 import { IndexBlockBuilder, separatorBytes } from './index-block.ts';
 import {
-  MAX_BLOCK_SETTING_BYTES,
+  MAX_TARGET_BLOCK_BYTES,
   MAX_KEY_BYTES,
   MAX_RAW_BLOCK_BYTES,
   MAX_RECORD_BYTES,
   PARTITION_LIMITS,
   type PartitionLimits,
 } from './limits.ts';
-import { PieceMemory } from './piece-memory.ts';
+import { IoBufferPool } from './io-buffer-pool.ts';
 import { encodeTableMeta, tableMetaBytes } from './properties.ts';
-import { addFacts, noFacts } from './table-facts.ts';
+import { addEntryStats, emptyTableStats } from './table-stats.ts';
 import { TableFile } from './table-file.ts';
 import {
   BLOCK_DATA,
@@ -51,9 +51,9 @@ export interface TableWriterPorts {
   readonly compressor: Compressor;
   readonly probe?: Probe;
   /** The buffer pool from which the table writer takes its write buffer. */
-  readonly pieces?: PieceMemory;
+  readonly bufferPool?: IoBufferPool;
   /** The engine-wide Bloom filter. The table's keys are added to it, unless filters are disabled. */
-  readonly known?: KnownKeys;
+  readonly keyFilter?: GlobalKeyFilter;
 }
 
 export interface TableFileName extends TableFileId {
@@ -79,7 +79,7 @@ export class TableWriter {
    * creating a new view for each entry would cost more than copying the entry.
    */
   readonly #views = new WeakMap<Uint8Array, DataView>();
-  readonly #facts = noFacts();
+  readonly #stats = emptyTableStats();
   /** Hashes of the keys in the current index partition, from which its Bloom filter is built. */
   readonly #hashes: Uint32Array;
   /** Planted bug: omits some keys from the Bloom filter. */
@@ -87,10 +87,10 @@ export class TableWriter {
   #partitionEntries = 0;
   #partitionBytes = 0;
   /** The location of the most recently written data block, while that block has not yet been added to the index. */
-  #unnamed: BlockHandle | undefined;
+  #unindexedBlock: BlockHandle | undefined;
   #firstKey = new Uint8Array(0);
   readonly #lastKey = new Uint8Array(MAX_KEY_BYTES);
-  readonly #lastKeyWords = wordsOf(this.#lastKey);
+  readonly #lastKeyWords = dataViewOf(this.#lastKey);
   #lastKeyBytes = 0;
   #blocks = 0;
   #filterBytes = 0;
@@ -104,14 +104,14 @@ export class TableWriter {
     limits: PartitionLimits = PARTITION_LIMITS,
   ) {
     assert(file.number >= 1 && file.number <= MAX_TABLE_NUMBER, 'a table number must be from 1 to 2^32 - 1');
-    assert(settings.blockBytes <= MAX_BLOCK_SETTING_BYTES, 'the block size setting must not exceed 4 MiB');
+    assert(settings.blockBytes <= MAX_TARGET_BLOCK_BYTES, 'the block size setting must not exceed 4 MiB');
     this.#ports = ports;
     this.#name = file;
     this.#settings = settings;
     this.#limits = limits;
     this.#hashes = new Uint32Array(limits.entries);
     this.#forgetsKeys = ports.probe?.planted('filter-false-negative') ?? false;
-    this.#file = new TableFile(ports.disk, file.path, file, ports.pieces ?? new PieceMemory());
+    this.#file = new TableFile(ports.disk, file.path, file, ports.bufferPool ?? new IoBufferPool());
   }
 
   /** The size of the file so far, excluding the data block that is still being built. */
@@ -120,7 +120,7 @@ export class TableWriter {
   }
 
   get entries(): number {
-    return this.#facts.entries;
+    return this.#stats.entries;
   }
 
   /** Adds an entry, whose key must be above all earlier ones. The byte ranges are not retained. */
@@ -139,30 +139,30 @@ export class TableWriter {
       'an engine key must have a 6-byte prefix and at most 64 KiB more',
     );
     assert(
-      recordLength >= WINNER_BYTES && recordLength <= MAX_RECORD_BYTES,
+      recordLength >= RECORD_HEADER_BYTES && recordLength <= MAX_RECORD_BYTES,
       'a record must be 32 bytes to 32 MiB long',
     );
     const common = this.#sharedWithLast(keyBytes, keyStart, keyEnd);
-    if (this.#unnamed !== undefined) this.#nameBlock(keyBytes, keyStart, keyLength, common);
+    if (this.#unindexedBlock !== undefined) this.#indexBlock(keyBytes, keyStart, keyLength, common);
     this.#remember(keyBytes, keyStart, keyLength, common);
     const record = this.#wordsOf(recordBytes);
     this.#data.key(this.#lastKeyWords, keyLength, common, recordLength);
     this.#data.record(record, recordStart, recordEnd);
-    addFacts(this.#facts, keyLength, record, recordStart, recordEnd);
+    addEntryStats(this.#stats, keyLength, record, recordStart, recordEnd);
     const full = this.#partitionEntries >= this.#limits.entries;
     if (full || this.#data.rawBytes >= this.#settings.blockBytes) this.#closeBlock();
   }
 
   /** Writes the remaining blocks, then syncs and closes the file. The table must have at least one entry. */
   finish(): TableMeta {
-    assert(!this.#ended && this.#facts.entries > 0, 'a table must be finished only once, and not be empty');
-    const { highStamp, highExpiryMs } = this.#facts;
+    assert(!this.#ended && this.#stats.entries > 0, 'a table must be finished only once, and not be empty');
+    const { highStamp, highExpiryMs } = this.#stats;
     assert(
       Number.isSafeInteger(highStamp) && Number.isSafeInteger(highExpiryMs),
       'stamps and expiry times must be safe integers',
     );
     if (this.#data.entries > 0) this.#closeBlock();
-    this.#nameLastBlock(this.#lastKey, 0, this.#lastKeyBytes, true);
+    this.#addIndexEntry(this.#lastKey, 0, this.#lastKeyBytes, true);
     const topIndex = this.#append(BLOCK_TOP_INDEX, this.#top.finish());
     this.#indexBytes += topIndex.storedBytes;
     const meta = this.#meta();
@@ -196,7 +196,7 @@ export class TableWriter {
 
   #wordsOf(bytes: Uint8Array): DataView {
     let words = this.#views.get(bytes);
-    if (words === undefined) this.#views.set(bytes, (words = wordsOf(bytes)));
+    if (words === undefined) this.#views.set(bytes, (words = dataViewOf(bytes)));
     return words;
   }
 
@@ -206,7 +206,7 @@ export class TableWriter {
    */
   #remember(bytes: Uint8Array, start: number, length: number, shared: number): void {
     const end = start + length;
-    if (this.#facts.entries === 0) this.#firstKey = bytes.slice(start, end);
+    if (this.#stats.entries === 0) this.#firstKey = bytes.slice(start, end);
     const last = this.#lastKey;
     for (let i = shared; i < length; i += 1) last[i] = bytes[(start + i) | 0] as number;
     this.#lastKeyBytes = length;
@@ -219,25 +219,25 @@ export class TableWriter {
 
   #closeBlock(): void {
     const block = this.#data.finish();
-    this.#unnamed = this.#append(BLOCK_DATA, block);
+    this.#unindexedBlock = this.#append(BLOCK_DATA, block);
     this.#data.clear();
     this.#blocks += 1;
     this.#partitionBytes += block.length;
   }
 
-  #nameBlock(next: Uint8Array, nextStart: number, nextBytes: number, shared: number): void {
+  #indexBlock(next: Uint8Array, nextStart: number, nextBytes: number, shared: number): void {
     const taken = separatorBytes(this.#lastKeyBytes, shared, nextBytes);
     const due = this.#partitionEntries >= this.#limits.entries || this.#partitionBytes >= this.#limits.dataBytes;
-    if (taken > 0) this.#nameLastBlock(next, nextStart, nextStart + taken, due);
-    else this.#nameLastBlock(this.#lastKey, 0, this.#lastKeyBytes, due);
+    if (taken > 0) this.#addIndexEntry(next, nextStart, nextStart + taken, due);
+    else this.#addIndexEntry(this.#lastKey, 0, this.#lastKeyBytes, due);
   }
 
   /** Adds the last data block to the index with the given separator, and ends the partition if `partitionDue`. */
-  #nameLastBlock(separator: Uint8Array, start: number, end: number, partitionDue: boolean): void {
+  #addIndexEntry(separator: Uint8Array, start: number, end: number, partitionDue: boolean): void {
     this.#index.begin();
-    this.#index.handle(this.#unnamed as BlockHandle);
+    this.#index.handle(this.#unindexedBlock as BlockHandle);
     this.#index.separator(separator, start, end);
-    this.#unnamed = undefined;
+    this.#unindexedBlock = undefined;
     if (!partitionDue) return;
     const filter = this.#settings.filterBitsPerKey > 0 ? this.#appendFilter() : NO_HANDLE;
     const index = this.#append(BLOCK_INDEX, this.#index.finish());
@@ -252,7 +252,7 @@ export class TableWriter {
   }
 
   #appendFilter(): BlockHandle {
-    this.#ports.known?.addAll(this.#hashes, this.#partitionEntries);
+    this.#ports.keyFilter?.addAll(this.#hashes, this.#partitionEntries);
     const filter = buildFilter(this.#hashes, this.#partitionEntries, this.#settings.filterBitsPerKey);
     // A Bloom filter is incompressible, because about half of its bits are set at random.
     const handle = this.#file.appendBlock(BLOCK_FILTER, filter, 0, this.#ports.compressor);
@@ -272,7 +272,7 @@ export class TableWriter {
     return {
       number: this.#name.number,
       fileBytes: this.#file.endBytes + rest,
-      ...this.#facts,
+      ...this.#stats,
       ...keys,
       blocks: this.#blocks,
       filterBytes: this.#filterBytes,

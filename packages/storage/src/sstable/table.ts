@@ -8,9 +8,9 @@ import { compareBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
-import { filterIsSound, filterMayContain } from '../filter/bloom.ts';
-import type { KnownKeys } from '../filter/known-keys.ts';
-import { readBlockNow, type TypedHandle } from './block-io.ts';
+import { isValidFilter, filterMayContain } from '../filter/bloom.ts';
+import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
+import { readBlockNow, type TypedBlockHandle } from './block-io.ts';
 import type { BlockOwner, BlockSource } from './block-source.ts';
 import { findInBlock } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
@@ -20,10 +20,10 @@ import {
   INDEX_ENTRY_BYTES,
   indexCount,
   indexEntryAt,
-  indexIsSound,
+  isValidIndex,
   indexLowerBound,
-  TOP_ENTRY_BYTES,
-  TOP_INDEX_HANDLE,
+  TOP_INDEX_ENTRY_BYTES,
+  INDEX_HANDLE_OFFSET,
 } from './index-block.ts';
 import { decodeTableMeta } from './properties.ts';
 import {
@@ -38,14 +38,14 @@ import {
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
 } from './table-format.ts';
-import { FOUND, NEEDS_DISK, NOT_HERE, type FindCode, type TableLookup } from './table-lookup.ts';
+import { FOUND, NEEDS_DISK, NOT_FOUND, type FindCode, type TableLookup } from './table-lookup.ts';
 import type { TableMeta } from './table-meta.ts';
 
 /**
  * The location and type of a block. The fields are mutable so that one object can serve every cache lookup without
  * allocation.
  */
-interface Aim {
+interface MutableHandle {
   offset: number;
   storedBytes: number;
   type: number;
@@ -59,9 +59,9 @@ export class Table implements BlockOwner {
   readonly file: DiskFile;
   readonly topIndex: Uint8Array;
   /** The engine-wide Bloom filter that contains all keys of this table, if there is one. */
-  known: KnownKeys | undefined;
+  keyFilter: GlobalKeyFilter | undefined;
   readonly #partitions: number;
-  readonly #aim: Aim = { offset: 0, storedBytes: 0, type: 0 };
+  readonly #handle: MutableHandle = { offset: 0, storedBytes: 0, type: 0 };
   readonly #entry = new DataEntry();
 
   private constructor(file: DiskFile, owner: BlockOwner, meta: TableMeta, topIndex: Uint8Array) {
@@ -102,7 +102,7 @@ export class Table implements BlockOwner {
     }
     const footer = decodeTableFooter(bytes, header.seed, fileBytes);
     if (typeof footer === 'string') throw new DamageError(path, footerAt, footer);
-    const read = (handle: TypedHandle): Uint8Array => {
+    const read = (handle: TypedBlockHandle): Uint8Array => {
       if (!isInside(handle, footerAt))
         throw new DamageError(path, footerAt, 'a block is not inside the file: its recorded offset or size is invalid');
       return readBlockNow(file, owner, handle, compressor);
@@ -112,7 +112,7 @@ export class Table implements BlockOwner {
       throw new DamageError(path, footer.properties.offset, 'the properties block does not match this table');
     }
     const topIndex = read({ ...footer.topIndex, type: BLOCK_TOP_INDEX });
-    if (!indexIsSound(topIndex, TOP_ENTRY_BYTES))
+    if (!isValidIndex(topIndex, TOP_INDEX_ENTRY_BYTES))
       throw new DamageError(path, footer.topIndex.offset, 'malformed top index');
     return new Table(file, owner, meta, topIndex);
   }
@@ -137,30 +137,30 @@ export class Table implements BlockOwner {
     lookup.filterVerdict = 'none';
     lookup.found = false;
     const { firstKey } = this.meta;
-    if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return NOT_HERE;
+    if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return NOT_FOUND;
     const partition = this.partitionOf(keyBytes, keyStart, keyEnd);
-    if (partition === this.#partitions) return NOT_HERE;
+    if (partition === this.#partitions) return NOT_FOUND;
     const entryAt = indexEntryAt(this.topIndex, this.#partitions, partition);
     if (handleBytes(this.topIndex, entryAt) !== 0) {
       const filter = this.#peek(source, this.topIndex, entryAt, BLOCK_FILTER);
-      if (filter === undefined) return this.#want(lookup);
-      if (!filterIsSound(filter, 0, filter.length)) throw this.#damaged('malformed Bloom filter');
+      if (filter === undefined) return this.#requestBlock(lookup);
+      if (!isValidFilter(filter, 0, filter.length)) throw this.#damaged('malformed Bloom filter');
       const maybe = filterMayContain(filter, 0, filter.length, lookup.hash);
       lookup.filterVerdict = maybe ? 'maybe' : 'absent';
-      if (!maybe) return NOT_HERE;
+      if (!maybe) return NOT_FOUND;
     }
-    const index = this.#peek(source, this.topIndex, entryAt + TOP_INDEX_HANDLE, BLOCK_INDEX);
-    if (index === undefined) return this.#want(lookup);
+    const index = this.#peek(source, this.topIndex, entryAt + INDEX_HANDLE_OFFSET, BLOCK_INDEX);
+    if (index === undefined) return this.#requestBlock(lookup);
     const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
     const count = indexCount(index);
     // In a valid table, the search always finds a block. The top-level index selects an index partition whose separator
     // key is at or above the search key, and that partition's last block has the same separator key.
     if (i < 0 || i >= count) throw this.#damaged('malformed index block');
     const block = this.#peek(source, index, indexEntryAt(index, count, i), BLOCK_DATA);
-    if (block === undefined) return this.#want(lookup);
+    if (block === undefined) return this.#requestBlock(lookup);
     const answer = findInBlock(block, this.#entry, keyBytes, keyStart, keyEnd);
     if (answer < 0) throw this.#damaged('malformed data block');
-    if (answer === 0) return NOT_HERE;
+    if (answer === 0) return NOT_FOUND;
     lookup.found = true;
     lookup.recordBytes = block;
     lookup.recordStart = this.#entry.recordStart;
@@ -170,25 +170,25 @@ export class Table implements BlockOwner {
 
   /** Returns the index partition that may hold the key, or the partition count if the key is above all of them. */
   partitionOf(key: Uint8Array, start: number, end: number): number {
-    return indexLowerBound(this.topIndex, TOP_ENTRY_BYTES, key, start, end);
+    return indexLowerBound(this.topIndex, TOP_INDEX_ENTRY_BYTES, key, start, end);
   }
 
   #peek(source: BlockSource, from: Uint8Array, at: number, type: number): Uint8Array | undefined {
-    this.#aim.offset = handleOffset(from, at);
-    this.#aim.storedBytes = handleBytes(from, at);
-    this.#aim.type = type;
-    return source.peek(this, this.#aim);
+    this.#handle.offset = handleOffset(from, at);
+    this.#handle.storedBytes = handleBytes(from, at);
+    this.#handle.type = type;
+    return source.peek(this, this.#handle);
   }
 
-  #want(lookup: TableLookup): typeof NEEDS_DISK {
-    const handle = { ...this.#aim };
+  #requestBlock(lookup: TableLookup): typeof NEEDS_DISK {
+    const handle = { ...this.#handle };
     this.requireInside(handle);
     lookup.wants = { owner: this, handle };
     return NEEDS_DISK;
   }
 
   /** Throws a `DamageError` unless the handle lies within the file. */
-  requireInside(handle: TypedHandle): void {
+  requireInside(handle: TypedBlockHandle): void {
     const footerAt = this.meta.fileBytes - TABLE_FOOTER_BYTES;
     if (isInside(handle, footerAt)) return;
     throw new DamageError(
@@ -199,11 +199,11 @@ export class Table implements BlockOwner {
   }
 
   #damaged(detail: string): DamageError {
-    return new DamageError(this.path, this.#aim.offset, detail);
+    return new DamageError(this.path, this.#handle.offset, detail);
   }
 }
 
-function isInside(handle: TypedHandle, footerAt: number): boolean {
+function isInside(handle: TypedBlockHandle, footerAt: number): boolean {
   const { offset, storedBytes } = handle;
   return offset >= TABLE_HEADER_BYTES && storedBytes >= BLOCK_TRAILER_BYTES && offset + storedBytes <= footerAt;
 }

@@ -2,18 +2,18 @@
  * Lists the extents (sequences of consecutive blocks) that cover a key range in one sorted run of tables or in one
  * memtable. It reads no data blocks from disk.
  */
-import { copyBytes, wordsOf } from '@torc/base/bytes';
+import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { AT_ENTRY, type Cursor } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import { DataBlockBuilder } from '../sstable/data-block.ts';
 import { MAX_KEY_BYTES } from '../sstable/limits.ts';
 import { dataBlocksWithin } from '../sstable/table-blocks.ts';
-import { BLOCK_DATA, BLOCK_TRAILER_BYTES, placedSeed, sealBlock } from '../sstable/table-format.ts';
+import { BLOCK_DATA, BLOCK_TRAILER_BYTES, checksumSeedAt, sealBlock } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
-import { meets, outsideOf } from '../version/key-ranges.ts';
-import type { Run } from '../version/version.ts';
-import type { Extent } from '../jobs/slice.ts';
+import { overlapsKeys, subtractRanges } from '../version/key-ranges.ts';
+import type { SortedRun } from '../version/version.ts';
+import type { Extent } from '../jobs/transfer-slice.ts';
 
 export interface SourceExtent extends Extent {
   /** A lower bound for the extent's keys. */
@@ -24,19 +24,19 @@ export interface SourceExtent extends Extent {
 
 /**
  * Yields the extents (sequences of consecutive data blocks) of a sorted run, in key order. An extent is ended once its
- * size has reached `mostBytes`, so its last block may take it over that size. Throws if a table's index is unreadable.
+ * size has reached `maxBytes`, so its last block may take it over that size. Throws if a table's index is unreadable.
  */
 export function* extentsOfRun(
-  run: Run,
+  run: SortedRun,
   within: KeyRange,
   compressor: Compressor,
-  mostBytes: number,
+  maxBytes: number,
 ): Generator<SourceExtent, void> {
   for (const { placed, table } of run.tables) {
     const { firstKey, lastKey } = placed.meta;
-    if (!meets(within, firstKey, lastKey)) continue;
-    for (const range of outsideOf(placed.holes, within)) {
-      if (meets(range, firstKey, lastKey)) yield* extentsOfTable(table, range, compressor, mostBytes);
+    if (!overlapsKeys(within, firstKey, lastKey)) continue;
+    for (const range of subtractRanges(placed.holes, within)) {
+      if (overlapsKeys(range, firstKey, lastKey)) yield* extentsOfTable(table, range, compressor, maxBytes);
     }
   }
 }
@@ -45,14 +45,14 @@ function* extentsOfTable(
   table: Table,
   range: KeyRange,
   compressor: Compressor,
-  mostBytes: number,
+  maxBytes: number,
 ): Generator<SourceExtent, void> {
   let open: (SourceExtent & { readonly sizes: number[] }) | undefined;
   let end = 0;
   for (const { offset, storedBytes, range: keys } of dataBlocksWithin(table, range, compressor)) {
     // An extent is a contiguous sequence of data blocks. Start a new one if this one is full, or if the next data block
     // is not adjacent because a filter block and an index block lie in between.
-    if (open !== undefined && (offset !== end || end - open.offset >= mostBytes)) {
+    if (open !== undefined && (offset !== end || end - open.offset >= maxBytes)) {
       yield open;
       open = undefined;
     }
@@ -64,19 +64,19 @@ function* extentsOfTable(
 }
 
 /** Packs the entries of a memtable cursor, which must be limited to the range, into extents of one block each. */
-export function* extentsOfMemory(cursor: Cursor, range: KeyRange, mostBytes: number): Generator<SourceExtent, void> {
+export function* extentsOfMemtables(cursor: Cursor, range: KeyRange, maxBytes: number): Generator<SourceExtent, void> {
   let code = cursor.seek(range.from, 0, range.from.length);
   if (code !== AT_ENTRY) return;
   const builder = new DataBlockBuilder();
   const key = new Uint8Array(MAX_KEY_BYTES);
-  const keyWords = wordsOf(key);
+  const keyWords = dataViewOf(key);
   while (code === AT_ENTRY) {
     const lowest = cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd);
-    for (; code === AT_ENTRY && (builder.entries === 0 || builder.rawBytes < mostBytes); code = cursor.next()) {
+    for (; code === AT_ENTRY && (builder.entries === 0 || builder.rawBytes < maxBytes); code = cursor.next()) {
       const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
       copyBytes(keyBytes, keyStart, keyEnd, key, 0);
       builder.key(keyWords, keyEnd - keyStart, 0, recordEnd - recordStart);
-      builder.record(wordsOf(recordBytes), recordStart, recordEnd);
+      builder.record(dataViewOf(recordBytes), recordStart, recordEnd);
     }
     const block = sealed(builder.finish());
     builder.clear();
@@ -87,6 +87,6 @@ export function* extentsOfMemory(cursor: Cursor, range: KeyRange, mostBytes: num
 function sealed(payload: Uint8Array): Uint8Array {
   const block = new Uint8Array(payload.length + BLOCK_TRAILER_BYTES);
   block.set(payload);
-  sealBlock(block, 0, payload.length, { codec: 0, type: BLOCK_DATA, rawBytes: payload.length }, placedSeed(0, 0));
+  sealBlock(block, 0, payload.length, { codec: 0, type: BLOCK_DATA, rawBytes: payload.length }, checksumSeedAt(0, 0));
   return block;
 }

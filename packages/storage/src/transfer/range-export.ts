@@ -13,8 +13,8 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import { compareKeys, type KeyRange } from '../key.ts';
 import type { Snapshot } from '../read/snapshot.ts';
 import type { Table } from '../sstable/table.ts';
-import { extentsOfMemory, extentsOfRun, type SourceExtent } from './extents.ts';
-import { beginSlice, END_OF_SOURCE, extentBytes, writeExtent } from '../jobs/slice.ts';
+import { extentsOfMemtables, extentsOfRun, type SourceExtent } from './extents.ts';
+import { beginSlice, END_OF_SOURCE, extentBytes, writeExtent } from '../jobs/transfer-slice.ts';
 
 const EXTENTS_PER_SLICE = 4;
 
@@ -33,7 +33,7 @@ interface Read {
   readonly at: number;
 }
 
-export function hasTableBytes(snapshot: Snapshot, range: KeyRange, compressor: Compressor, least: number): boolean {
+export function hasMinTableBytes(snapshot: Snapshot, range: KeyRange, compressor: Compressor, least: number): boolean {
   let bytes = 0;
   for (const run of snapshot.runs) {
     for (const extent of extentsOfRun(run, range, compressor, least)) {
@@ -57,10 +57,10 @@ export class RangeExport {
    * consecutive blocks). The caller must keep the snapshot open until the last slice has been read.
    */
   constructor(snapshot: Snapshot, range: KeyRange, compressor: Compressor, sliceBytes: number) {
-    const mostBytes = sliceBytes / (EXTENTS_PER_SLICE + 0.25);
+    const maxBytes = sliceBytes / (EXTENTS_PER_SLICE + 0.25);
     const sources = [
-      extentsOfMemory(snapshot.memoryCursor(range), range, mostBytes),
-      ...snapshot.runs.map((run) => extentsOfRun(run, range, compressor, mostBytes)),
+      extentsOfMemtables(snapshot.memoryCursor(range), range, maxBytes),
+      ...snapshot.runs.map((run) => extentsOfRun(run, range, compressor, maxBytes)),
     ];
     this.#sliceBytes = sliceBytes;
     this.#writer = new ByteWriter(sliceBytes + HEADS_BYTES);

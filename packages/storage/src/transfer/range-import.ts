@@ -8,22 +8,22 @@
  * 2. The new tables need no further compaction. They shadow no existing entries, so they can join a sorted run of any
  *    age. They join the oldest sorted run in which no table overlaps the range, which is usually the bottom one.
  * 3. The caller must not write to the range during the manifest edit, because the edit counts every imported value as a
- *    new key. The engine marks the range as blocked for that time (`Dropping`).
+ *    new key. The engine marks the range as blocked for that time (`DropWriteBarrier`).
  */
 import { assert } from '@torc/base/assert';
-import { settingsOf } from '../background/tables-context.ts';
-import { addCounts } from '../compaction/count-dropped.ts';
-import { AT_ENTRY, type BlockWant, NEEDS_DISK } from '../cursor.ts';
+import { tableSettingsOf } from '../background/background-context.ts';
+import { adjustKeyCounts } from '../compaction/key-count-changes.ts';
+import { AT_ENTRY, type BlockRequest, NEEDS_DISK } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
-import type { KnownKeys } from '../filter/known-keys.ts';
+import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { OutputFile } from '../jobs/job-codec.ts';
 import { encodeReceiveJob, type ReceiveJob, type ReceiveResult } from '../jobs/receive-job.ts';
 import { bucketAt, type KeyRange } from '../key.ts';
-import type { PlacedTable } from '../manifest/edit.ts';
+import type { ManifestTable } from '../manifest/edit.ts';
 import { currentCursor } from '../read/snapshot.ts';
 import { tableName } from '../sstable/names.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { meets } from '../version/key-ranges.ts';
+import { overlapsKeys } from '../version/key-ranges.ts';
 
 const NO_SLICE = new Uint8Array(0);
 
@@ -40,7 +40,7 @@ export function isEmptyRange({ parts }: Engine, range: KeyRange): boolean {
   for (;;) {
     const code = cursor.seek(range.from, 0, range.from.length);
     if (code !== NEEDS_DISK) return code !== AT_ENTRY;
-    cursor.provide(parts.blocks.loadToHold(cursor.wants as BlockWant));
+    cursor.provide(parts.blocks.loadOwned(cursor.wants as BlockRequest));
   }
 }
 
@@ -51,7 +51,7 @@ export function isEmptyRange({ parts }: Engine, range: KeyRange): boolean {
 export class RangeImport {
   readonly #engine: Engine;
   readonly #range: KeyRange;
-  readonly #known: KnownKeys;
+  readonly #keyFilter: GlobalKeyFilter;
   readonly #id: number;
   #output: OutputFile;
   #step: ReceiveJob['step'] = 'first';
@@ -62,14 +62,14 @@ export class RangeImport {
   constructor(engine: Engine, range: KeyRange) {
     this.#engine = engine;
     this.#range = range;
-    this.#known = engine.parts.shelf.forNextTable();
+    this.#keyFilter = engine.parts.versionSet.filterForNextTable();
     this.#output = this.#nextOutput();
     this.#id = this.#output.number;
   }
 
   /**
    * Processes one slice (a chunk of the exported range) and returns whether it was the last. If the slice is in a
-   * pooled buffer (`SliceRooms`), the caller may release that buffer afterwards.
+   * pooled buffer (`SliceBufferPool`), the caller may release that buffer afterwards.
    */
   async take(slice: Uint8Array): Promise<boolean> {
     const { isOutputUsed, metas, hasTypes } = await this.#run(this.#step, slice);
@@ -99,7 +99,7 @@ export class RangeImport {
     return engine.parts.compactor.exclusively(async () => {
       const metas = this.#metas;
       assert(metas !== undefined, 'a range must be installed once, after its last slice');
-      engine.settleNow();
+      engine.commitOrThrow();
       if (!mayGoIn() || engine.parts.manifest.contents.logFloor === 0) return false;
       this.#metas = [];
       if (metas.length > 0) await this.#add(metas);
@@ -117,34 +117,34 @@ export class RangeImport {
 
   async #add(metas: readonly TableMeta[]): Promise<void> {
     const { parts } = this.#engine;
-    const { control, dropping, manifest, shelf } = parts;
+    const { control, dropping, manifest, versionSet } = parts;
     const values = metas.reduce((sum, { entries, tombstones }) => sum + entries - tombstones, 0);
     const isCounted = !parts.probe.planted('imported-values-not-counted');
     let countChanges = new Map<number, number>();
     dropping.begin([], this.#range);
     try {
-      for (const { number } of metas) shelf.prepare(number, this.#known);
+      for (const { number } of metas) versionSet.prepare(number, this.#keyFilter);
       await manifest.append(() => {
         countChanges = new Map([[bucketAt(this.#range.from, 0), isCounted ? values : 0]]);
-        addCounts(countChanges, 1, parts);
+        adjustKeyCounts(countChanges, 1, parts);
         const rank = lowestFreeRank(manifest.contents.tables.values(), this.#range) ?? parts.flusher.takeRank();
         const put = metas.map((meta) => ({ rank, meta, holes: [], damaged: [] }));
         return { put, countChanges, nextTable: control.nextTable };
       });
     } catch (error) {
-      shelf.discard(metas, error);
+      versionSet.discard(metas, error);
       if (manifest.isStopped) {
         dropping.fail();
         if (error instanceof Error) parts.tables.failed(error);
       } else {
-        addCounts(countChanges, -1, parts);
+        adjustKeyCounts(countChanges, -1, parts);
         dropping.end();
       }
       throw error;
     }
-    shelf.install(manifest.contents.tables.values());
+    versionSet.install(manifest.contents.tables.values());
     dropping.end();
-    this.#forgetCached();
+    this.#clearRecordCache();
     parts.probe.reached('range-imported');
     parts.tables.changed();
   }
@@ -153,7 +153,7 @@ export class RangeImport {
    * Clears the record cache. It may still hold a tombstone that compaction has dropped from the tables, and that
    * tombstone would hide an imported key.
    */
-  #forgetCached(): void {
+  #clearRecordCache(): void {
     const { compactor, records } = this.#engine.parts;
     if ((clearedAtSteps.get(this.#engine) ?? 0) !== compactor.steps) records.clear();
     clearedAtSteps.set(this.#engine, compactor.steps);
@@ -171,14 +171,15 @@ export class RangeImport {
       output: this.#output,
       targetBytes: tableBytes,
       keepFreeBytes: memtables.usedBytes + segmentBytes,
-      settings: settingsOf(tables, true),
+      settings: tableSettingsOf(tables, true),
     };
-    if (room === undefined) return control.runEncoded('receive', encodeReceiveJob(job, slice), [this.#known.buffer]);
-    return control.runEncoded('receive', encodeReceiveJob(job, NO_SLICE), [this.#known.buffer, room]);
+    if (room === undefined)
+      return control.runEncoded('receive', encodeReceiveJob(job, slice), [this.#keyFilter.buffer]);
+    return control.runEncoded('receive', encodeReceiveJob(job, NO_SLICE), [this.#keyFilter.buffer, room]);
   }
 
   #nextOutput(): OutputFile {
-    return this.#engine.parts.control.outputs(1)[0] as OutputFile;
+    return this.#engine.parts.control.allocateOutputs(1)[0] as OutputFile;
   }
 }
 
@@ -187,11 +188,11 @@ export class RangeImport {
  * or `undefined` if there is no such run. Ranks number the sorted runs by age, and rank 0 is the oldest. Rank 0 is a
  * candidate even if it has no tables yet.
  */
-function lowestFreeRank(tables: Iterable<PlacedTable>, range: KeyRange): number | undefined {
+function lowestFreeRank(tables: Iterable<ManifestTable>, range: KeyRange): number | undefined {
   const [ranks, taken] = [new Set([0]), new Set<number>()];
   for (const { meta, rank } of tables) {
     ranks.add(rank);
-    if (meets(range, meta.firstKey, meta.lastKey)) taken.add(rank);
+    if (overlapsKeys(range, meta.firstKey, meta.lastKey)) taken.add(rank);
   }
   return [...ranks].sort((a, b) => a - b).find((rank) => !taken.has(rank));
 }

@@ -1,6 +1,6 @@
 /** Operations on lists of engine key ranges. The lists are sorted and disjoint, and have no empty range. */
 import { compareKeys, type KeyRange } from '../key.ts';
-import type { PlacedTable } from '../manifest/edit.ts';
+import type { ManifestTable } from '../manifest/edit.ts';
 
 /** Returns a new list that includes `added`, merging ranges that overlap or are adjacent. */
 export function withRange(ranges: readonly KeyRange[], added: KeyRange): KeyRange[] {
@@ -17,15 +17,15 @@ export function withRange(ranges: readonly KeyRange[], added: KeyRange): KeyRang
       to = to === undefined || range.to === undefined ? undefined : laterOf(to, range.to);
     }
   }
-  return [...before, rangeOf(from, to), ...after];
+  return [...before, keyRangeOf(from, to), ...after];
 }
 
-export function rangeOf(from: Uint8Array, to: Uint8Array | undefined): KeyRange {
+export function keyRangeOf(from: Uint8Array, to: Uint8Array | undefined): KeyRange {
   return to === undefined ? { from } : { from, to };
 }
 
 /** Returns the first key at or above `key` that is outside all ranges, or `undefined` if there is none. */
-export function firstOutside(ranges: readonly KeyRange[], key: Uint8Array): Uint8Array | undefined {
+export function firstKeyOutside(ranges: readonly KeyRange[], key: Uint8Array): Uint8Array | undefined {
   let at = key;
   for (const { from, to } of ranges) {
     if (compareKeys(from, at) > 0) break;
@@ -36,26 +36,26 @@ export function firstOutside(ranges: readonly KeyRange[], key: Uint8Array): Uint
 }
 
 /** Returns the parts of `within` that are outside all ranges. */
-export function outsideOf(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
+export function subtractRanges(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
   const parts: KeyRange[] = [];
   const isWithin = (key: Uint8Array): boolean => within.to === undefined || compareKeys(key, within.to) < 0;
-  for (let from = firstOutside(ranges, within.from); from !== undefined && isWithin(from); ) {
+  for (let from = firstKeyOutside(ranges, within.from); from !== undefined && isWithin(from); ) {
     const start = from;
     const next = ranges.find((range) => compareKeys(range.from, start) > 0 && isWithin(range.from));
-    parts.push(rangeOf(from, next?.from ?? within.to));
-    from = next && firstOutside(ranges, next.from);
+    parts.push(keyRangeOf(from, next?.from ?? within.to));
+    from = next && firstKeyOutside(ranges, next.from);
   }
   return parts;
 }
 
 /** Whether the ranges cover every key from `first` to `last`, inclusive. */
-export function coversAll(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
-  const outside = firstOutside(ranges, first);
+export function coversKeys(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
+  const outside = firstKeyOutside(ranges, first);
   return outside === undefined || compareKeys(outside, last) > 0;
 }
 
 /** Whether the range overlaps the keys from `first` to `last`, inclusive. */
-export function meets(range: KeyRange, first: Uint8Array, last: Uint8Array): boolean {
+export function overlapsKeys(range: KeyRange, first: Uint8Array, last: Uint8Array): boolean {
   if (compareKeys(last, range.from) < 0) return false;
   return range.to === undefined || compareKeys(first, range.to) < 0;
 }
@@ -64,12 +64,12 @@ export function meets(range: KeyRange, first: Uint8Array, last: Uint8Array): boo
  * Whether damage in this key range of the table needs no new record. That is the case if the range is already marked as
  * damaged, or if the table's entries in that range are ignored anyway (`holes`).
  */
-export function isKnownDamage({ damaged, holes }: PlacedTable, range: KeyRange): boolean {
+export function isKnownDamage({ damaged, holes }: ManifestTable, range: KeyRange): boolean {
   return coversRange(damaged, range) || coversRange(holes, range);
 }
 
 export function coversRange(ranges: readonly KeyRange[], { from, to }: KeyRange): boolean {
-  const outside = firstOutside(ranges, from);
+  const outside = firstKeyOutside(ranges, from);
   return outside === undefined || (to !== undefined && compareKeys(outside, to) >= 0);
 }
 

@@ -9,7 +9,7 @@ import type { DamagePolicy } from '../commit-log/salvage.ts';
 import { applyEdit } from '../manifest/contents.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
 import { tableName } from '../sstable/names.ts';
-import type { TableShelf } from './table-shelf.ts';
+import type { VersionSet } from './version-set.ts';
 
 /**
  * Opens the tables that the manifest lists. Returns the manifest contents without the unreadable tables that salvage
@@ -18,27 +18,27 @@ import type { TableShelf } from './table-shelf.ts';
 export function openTables(
   disk: Disk,
   contents: ManifestContents,
-  shelf: TableShelf,
+  versionSet: VersionSet,
   policy: DamagePolicy,
 ): ManifestContents {
   const lost: number[] = [];
   for (const { meta } of contents.tables.values()) {
     const { number, fileBytes, entries } = meta;
-    const damage = damageOf(shelf, number);
+    const damage = damageOf(versionSet, number);
     if (damage === undefined) continue;
     const detail = `${damage.message}; all ${entries} entries of this table are skipped`;
-    policy.meet(damage, { path: damage.path, fromBytes: 0, toBytes: fileBytes, firstBatch: 0, detail });
+    policy.handle(damage, { path: damage.path, fromBytes: 0, toBytes: fileBytes, firstBatch: 0, detail });
     lost.push(number);
   }
-  if (lost.length > 0) keepAside(disk, lost);
+  if (lost.length > 0) preserveDamagedTables(disk, lost);
   const kept = lost.length === 0 ? contents : applyEdit(contents, { removed: lost });
-  shelf.install(kept.tables.values());
+  versionSet.install(kept.tables.values());
   return kept;
 }
 
-function damageOf(shelf: TableShelf, number: number): DamageError | undefined {
+function damageOf(versionSet: VersionSet, number: number): DamageError | undefined {
   try {
-    shelf.prepare(number);
+    versionSet.prepare(number);
     return undefined;
   } catch (error) {
     if (error instanceof DamageError) return error;
@@ -47,7 +47,7 @@ function damageOf(shelf: TableShelf, number: number): DamageError | undefined {
   }
 }
 
-function keepAside(disk: Disk, numbers: readonly number[]): void {
+function preserveDamagedTables(disk: Disk, numbers: readonly number[]): void {
   const names = disk.list('');
   for (const name of numbers.map(tableName)) {
     if (names.includes(name) && !names.includes(`salvaged-${name}`)) disk.link(name, `salvaged-${name}`);

@@ -7,23 +7,23 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import { compareKeys, type KeyRange } from '../key.ts';
-import type { PlacedTable } from '../manifest/edit.ts';
+import type { ManifestTable } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
 
 export interface LiveTable {
-  readonly placed: PlacedTable;
+  readonly placed: ManifestTable;
   readonly table: Table;
 }
 
-export interface Run {
+export interface SortedRun {
   readonly rank: number;
   readonly tables: readonly LiveTable[];
   readonly bytes: number;
 }
 
 /** Groups tables into runs by rank, newest first. Rank 0 is the bottom run. */
-export function makeRuns(tables: readonly LiveTable[]): Run[] {
+export function groupIntoRuns(tables: readonly LiveTable[]): SortedRun[] {
   const byRank = new Map<number, LiveTable[]>();
   for (const live of tables) {
     const run = byRank.get(live.placed.rank);
@@ -40,12 +40,12 @@ export function makeRuns(tables: readonly LiveTable[]): Run[] {
 }
 
 /** Sums one metadata field over the tables. */
-export function sumOf(tables: readonly LiveTable[], of: (meta: TableMeta) => number): number {
+export function sumTableMeta(tables: readonly LiveTable[], of: (meta: TableMeta) => number): number {
   return tables.reduce((sum, { placed }) => sum + of(placed.meta), 0);
 }
 
 /** Returns the table of a sorted run that may hold the key, or `undefined`. */
-export function tableFor(run: Run, key: Uint8Array, start: number, end: number): LiveTable | undefined {
+export function findTableForKey(run: SortedRun, key: Uint8Array, start: number, end: number): LiveTable | undefined {
   const { tables } = run;
   let low = 0;
   let high = tables.length;

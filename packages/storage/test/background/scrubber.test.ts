@@ -3,23 +3,23 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SCRUB_FIRST_MS, SCRUB_PAUSE_MS } from '../../src/background/scrubber.ts';
+import { SCRUB_START_DELAY_MS, SCRUB_PAUSE_MS } from '../../src/background/scrubber.ts';
 import { tableName } from '../../src/sstable/names.ts';
 import { rangeOfTable, tableBlocks } from '../../src/sstable/table-blocks.ts';
 import { BLOCK_DATA } from '../../src/sstable/table-format.ts';
 import type { Table } from '../../src/sstable/table.ts';
-import { compressor, fileBytes } from '../inspect/bench.ts';
-import { ScrubBench } from './scrub-bench.ts';
+import { compressor, fileBytes } from '../inspect/directory-fixture.ts';
+import { ScrubFixture } from './scrub-fixture.ts';
 
 const FAST = 1 << 30;
 
 test('the scrubber starts a minute after startup and repeats hourly, least recently checked table first', async () => {
-  const bench = new ScrubBench(FAST);
+  const bench = new ScrubFixture(FAST);
   for (const number of [2, 1, 3]) await bench.add(number);
-  await bench.pass(SCRUB_FIRST_MS - 1000);
-  assert.deepEqual(bench.asked, []);
+  await bench.pass(SCRUB_START_DELAY_MS - 1000);
+  assert.deepEqual(bench.scrubbedTables, []);
   await bench.pass(2000);
-  assert.deepEqual(bench.asked, [1, 2, 3]);
+  assert.deepEqual(bench.scrubbedTables, [1, 2, 3]);
   const { rounds, tables, blocks, bytes, damagedBlocks, failures } = bench.scrubber.report;
   assert.deepEqual([rounds, tables, damagedBlocks, failures], [1, 3, 0, 0]);
   assert.ok(blocks > 30);
@@ -31,25 +31,25 @@ test('the scrubber starts a minute after startup and repeats hourly, least recen
   );
   await bench.add(4);
   await bench.pass(SCRUB_PAUSE_MS - 5000);
-  assert.equal(bench.asked.length, 3);
+  assert.equal(bench.scrubbedTables.length, 3);
   await bench.pass(10_000);
-  assert.deepEqual(bench.asked.slice(3), [4, 1, 2, 3]);
+  assert.deepEqual(bench.scrubbedTables.slice(3), [4, 1, 2, 3]);
   assert.equal(bench.scrubber.report.rounds, 2);
 });
 
 test('with a scrub rate of 0, the scrubber runs only on request', async () => {
-  const bench = new ScrubBench(0);
+  const bench = new ScrubFixture(0);
   await bench.add(1);
   await bench.pass(10 * SCRUB_PAUSE_MS);
-  assert.deepEqual(bench.asked, []);
+  assert.deepEqual(bench.scrubbedTables, []);
   const report = await bench.settle(bench.scrubber.scrubAll());
   assert.deepEqual([report.rounds, report.tables], [1, 1]);
   await bench.pass(10 * SCRUB_PAUSE_MS);
-  assert.deepEqual(bench.asked, [1]);
+  assert.deepEqual(bench.scrubbedTables, [1]);
 });
 
 test('the scrubber reads at its configured rate', async () => {
-  const bench = new ScrubBench(20_000);
+  const bench = new ScrubFixture(20_000);
   await bench.add(1, 2000);
   const bytes = fileBytes(bench.directory.disk, tableName(1));
   assert.ok(bytes > 150_000);
@@ -63,9 +63,9 @@ test('the scrubber reads at its configured rate', async () => {
 });
 
 test('the scrubber marks the key range of each damaged block once, and checks the rest of the table', async () => {
-  const bench = new ScrubBench(0);
+  const bench = new ScrubFixture(0);
   for (const number of [1, 2]) await bench.add(number);
-  const table = bench.shelf.table(1) as Table;
+  const table = bench.versionSet.table(1) as Table;
   const blocks = [...tableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_DATA);
   const broken = [blocks[2], blocks[7]].map((block) => block as (typeof blocks)[0]);
   for (const { offset } of broken) bench.directory.disk.flipBit(tableName(1), offset + 20, 5);
@@ -85,21 +85,21 @@ test('the scrubber marks the key range of each damaged block once, and checks th
 });
 
 test('a table that no longer opens has its whole key range marked as damaged', async () => {
-  const bench = new ScrubBench(0);
+  const bench = new ScrubFixture(0);
   await bench.add(1);
   const size = fileBytes(bench.directory.disk, tableName(1));
   bench.directory.disk.flipBit(tableName(1), size - 10, 1);
   await bench.settle(bench.scrubber.scrubAll());
-  assert.deepEqual(bench.marks, [{ number: 1, range: rangeOfTable(bench.shelf.table(1) as Table) }]);
+  assert.deepEqual(bench.marks, [{ number: 1, range: rangeOfTable(bench.versionSet.table(1) as Table) }]);
 });
 
 test('a damaged block that holds only obsolete keys is counted but not marked', async () => {
-  const bench = new ScrubBench(0);
+  const bench = new ScrubFixture(0);
   await bench.add(1);
   const { manifest, disk } = bench.directory;
   const placed = manifest.contents.tables.get(1);
   assert.ok(placed !== undefined);
-  const block = [...tableBlocks(bench.shelf.table(1) as Table, compressor)][3];
+  const block = [...tableBlocks(bench.versionSet.table(1) as Table, compressor)][3];
   assert.ok(block !== undefined);
   await bench.directory.append({ put: [{ ...placed, holes: [block.range] }] });
   disk.flipBit(tableName(1), block.offset, 0);
@@ -108,7 +108,7 @@ test('a damaged block that holds only obsolete keys is counted but not marked', 
 });
 
 test('a disk error counts as a scrub failure, not as damage, and the next round retries the table', async () => {
-  const bench = new ScrubBench(0);
+  const bench = new ScrubFixture(0);
   for (const number of [1, 2]) await bench.add(number);
   bench.directory.disk.faults.failNth('open', 1);
   const first = await bench.settle(bench.scrubber.scrubAll());
@@ -117,31 +117,31 @@ test('a disk error counts as a scrub failure, not as damage, and the next round 
   const second = await bench.settle(bench.scrubber.scrubAll());
   assert.deepEqual([second.failures, second.tables], [2, 3]);
   assert.deepEqual([second.damagedBlocks, bench.marks.length], [0, 0]);
-  assert.deepEqual(bench.asked, [1, 2, 1, 2]);
+  assert.deepEqual(bench.scrubbedTables, [1, 2, 1, 2]);
 });
 
 test('a table added during a scrub round is checked in the next round', async () => {
-  const bench = new ScrubBench(200_000);
+  const bench = new ScrubFixture(200_000);
   await bench.add(1, 2000);
   const running = bench.scrubber.scrubAll();
   await bench.pass(100);
   await bench.add(150);
   await bench.settle(running);
-  assert.deepEqual(bench.asked, [1]);
-  bench.control.outputs(100);
+  assert.deepEqual(bench.scrubbedTables, [1]);
+  bench.control.allocateOutputs(100);
   await bench.settle(bench.scrubber.scrubAll());
-  assert.deepEqual(bench.asked, [1, 150, 1]);
+  assert.deepEqual(bench.scrubbedTables, [1, 150, 1]);
   bench.scrubber.stop();
 });
 
 test('a table that is compacted away during its scrub keeps its file until that scrub ends', async () => {
-  const bench = new ScrubBench(200_000);
+  const bench = new ScrubFixture(200_000);
   await bench.add(1, 2000);
   await bench.add(3);
   const running = bench.scrubber.scrubAll();
   await bench.pass(100);
   await bench.directory.append({ removed: [1, 3] });
-  bench.shelf.install(bench.directory.manifest.contents.tables.values());
+  bench.versionSet.install(bench.directory.manifest.contents.tables.values());
   assert.ok(bench.directory.disk.list('').includes(tableName(1)));
   assert.ok(!bench.directory.disk.list('').includes(tableName(3)), 'other tables go at once');
   const report = await bench.settle(running);
@@ -151,11 +151,11 @@ test('a table that is compacted away during its scrub keeps its file until that 
 });
 
 test('a stopped scrubber aborts its job promptly, marks nothing and starts no new round', async () => {
-  const bench = new ScrubBench(1000);
+  const bench = new ScrubFixture(1000);
   await bench.add(1, 2000);
   bench.directory.disk.flipBit(tableName(1), 100, 0);
-  await bench.pass(SCRUB_FIRST_MS + 1000);
-  assert.deepEqual(bench.asked, [1]);
+  await bench.pass(SCRUB_START_DELAY_MS + 1000);
+  assert.deepEqual(bench.scrubbedTables, [1]);
   bench.control.abort();
   bench.scrubber.stop();
   const { clock } = bench.directory;
@@ -163,5 +163,5 @@ test('a stopped scrubber aborts its job promptly, marks nothing and starts no ne
   await bench.settle(bench.scrubber.settle());
   assert.ok(clock.monotonicMs() - beganMs < 1000);
   await bench.pass(3 * SCRUB_PAUSE_MS);
-  assert.deepEqual([bench.asked.length, bench.marks.length, bench.scrubber.report.failures], [1, 0, 0]);
+  assert.deepEqual([bench.scrubbedTables.length, bench.marks.length, bench.scrubber.report.failures], [1, 0, 0]);
 });

@@ -1,8 +1,8 @@
 /** Tests the block cache when it is full: eviction order, dropping a table's blocks, and buffer reuse. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BLOCK_OVERHEAD_BYTES, BlockCache, DROPS_PER_TURN } from '../../src/cache/block-cache.ts';
-import { BlockMemory, sizeFor } from '../../src/cache/block-memory.ts';
+import { BLOCK_OVERHEAD_BYTES, BlockCache, MAX_REMOVALS_PER_TURN } from '../../src/cache/block-cache.ts';
+import { BlockBufferPool, bufferSizeFor } from '../../src/cache/block-buffer-pool.ts';
 
 const BLOCK = new Uint8Array(1024);
 const CHARGE = 1024 + BLOCK_OVERHEAD_BYTES;
@@ -73,24 +73,24 @@ test('dropping a table removes all of its cached blocks and no others', () => {
 });
 
 test('blocks of dropped tables are removed up to a limit per turn, then one per insertion', () => {
-  const cache = cacheFor(4 * DROPS_PER_TURN);
-  for (const table of [1, 2, 3]) for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(table, n, BLOCK);
+  const cache = cacheFor(4 * MAX_REMOVALS_PER_TURN);
+  for (const table of [1, 2, 3]) for (let n = 0; n < MAX_REMOVALS_PER_TURN; n += 1) cache.put(table, n, BLOCK);
   cache.dropTable(1);
   cache.dropTable(2);
-  assert.equal(cache.count, 2 * DROPS_PER_TURN);
-  for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(4, n, BLOCK);
-  assert.equal(cache.count, 2 * DROPS_PER_TURN);
-  for (const table of [3, 4]) assert.equal(present(cache, table, DROPS_PER_TURN).length, DROPS_PER_TURN);
+  assert.equal(cache.count, 2 * MAX_REMOVALS_PER_TURN);
+  for (let n = 0; n < MAX_REMOVALS_PER_TURN; n += 1) cache.put(4, n, BLOCK);
+  assert.equal(cache.count, 2 * MAX_REMOVALS_PER_TURN);
+  for (const table of [3, 4]) assert.equal(present(cache, table, MAX_REMOVALS_PER_TURN).length, MAX_REMOVALS_PER_TURN);
 });
 
 test('no live block is evicted while blocks of a dropped table remain', () => {
-  const cache = cacheFor(4 * DROPS_PER_TURN);
-  for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(1, n, BLOCK);
-  for (let n = 0; n < 3 * DROPS_PER_TURN; n += 1) cache.put(2, n, BLOCK);
+  const cache = cacheFor(4 * MAX_REMOVALS_PER_TURN);
+  for (let n = 0; n < MAX_REMOVALS_PER_TURN; n += 1) cache.put(1, n, BLOCK);
+  for (let n = 0; n < 3 * MAX_REMOVALS_PER_TURN; n += 1) cache.put(2, n, BLOCK);
   cache.dropTable(2);
-  for (let n = 0; n < 3 * DROPS_PER_TURN; n += 1) cache.put(3, n, BLOCK);
+  for (let n = 0; n < 3 * MAX_REMOVALS_PER_TURN; n += 1) cache.put(3, n, BLOCK);
   assert.equal(cache.evictions, 0);
-  assert.equal(present(cache, 1, DROPS_PER_TURN).length, DROPS_PER_TURN);
+  assert.equal(present(cache, 1, MAX_REMOVALS_PER_TURN).length, MAX_REMOVALS_PER_TURN);
 });
 
 test('lowering the limit evicts blocks immediately, cold blocks first', () => {
@@ -119,7 +119,7 @@ test('the buffer of an evicted block is reused only after the event-loop turn en
 });
 
 test('a full buffer pool releases spare buffers of unused sizes to hold a new size', () => {
-  const memory = new BlockMemory(false, () => assert.fail('so small a limit has no slabs'));
+  const memory = new BlockBufferPool(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(10_000);
   for (let n = 0; n < 9; n += 1) memory.retire(memory.take(1024));
   memory.turnEnded();
@@ -132,7 +132,7 @@ test('a full buffer pool releases spare buffers of unused sizes to hold a new si
 });
 
 test('a shrinking buffer pool releases spare buffers from each size class in rotation', () => {
-  const memory = new BlockMemory(false, () => assert.fail('so small a limit has no slabs'));
+  const memory = new BlockBufferPool(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(12_000);
   const lengths = [1024, 1024, 1024, 1024, 2048, 2048, 2048];
   for (const block of lengths.map((length) => memory.take(length))) memory.retire(block);
@@ -169,8 +169,8 @@ test('after a burst of evictions the buffer pool grows, so that repeated bursts 
 
 test('a buffer fits its block and is at most a sixteenth larger', () => {
   for (let length = 0; length < 70_000; length += 1) {
-    const size = sizeFor(length);
+    const size = bufferSizeFor(length);
     assert.ok(size >= length && (length < 256 ? size === 256 : size <= length * (1 + 1 / 16)), `${length}: ${size}`);
-    assert.equal(sizeFor(size), size);
+    assert.equal(bufferSizeFor(size), size);
   }
 });

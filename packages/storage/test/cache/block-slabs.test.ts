@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { BLOCK_OVERHEAD_BYTES, BlockCache } from '../../src/cache/block-cache.ts';
-import { SLAB_CELLS } from '../../src/cache/block-memory.ts';
+import { BUFFERS_PER_SLAB } from '../../src/cache/block-buffer-pool.ts';
 
 const LIMIT = 2 * 2 ** 20;
 const OFFSETS = 3000;
@@ -29,10 +29,10 @@ test('blocks share slabs, and a scan of cold blocks evicts no block that had a c
     }
   };
   fill(1, 1000);
-  assert.ok(buffersOf(cache, [1]).size < 1000 / SLAB_CELLS + 8);
+  assert.ok(buffersOf(cache, [1]).size < 1000 / BUFFERS_PER_SLAB + 8);
   for (const table of [2, 3, 4, 5]) fill(table, OFFSETS);
   for (let offset = 0; offset < 1000; offset += 1) assert.deepEqual(cache.get(1, offset), blockOf(1, offset));
-  assert.ok(buffersOf(cache, [1, 4, 5]).size < cache.count / (SLAB_CELLS / 2));
+  assert.ok(buffersOf(cache, [1, 4, 5]).size < cache.count / (BUFFERS_PER_SLAB / 2));
 });
 
 test('halving the limit of a slab-backed cache keeps more than a third of its blocks', () => {

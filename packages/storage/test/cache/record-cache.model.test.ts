@@ -9,7 +9,7 @@ import { EngineKey } from '../../src/key.ts';
 const keys: EngineKey[] = [];
 for (let n = 0; n < 60; n += 1) {
   const bytes = new Uint8Array(2 + Math.floor(n / 2) * 3).fill(Math.floor(n / 2));
-  keys.push(new EngineKey().aim(n & 1, bytes, 1, bytes.length - (n === 0 ? 1 : 0)));
+  keys.push(new EngineKey().pointAt(n & 1, bytes, 1, bytes.length - (n === 0 ? 1 : 0)));
 }
 const hashings: ((n: number) => number)[] = [
   (n) => Math.imul(n + 1, 0x9e3779b1) >>> 0,

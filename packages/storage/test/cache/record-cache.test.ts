@@ -13,7 +13,7 @@ const key = new EngineKey();
 
 function aim(name: string): number {
   const bytes = asciiBytes(name);
-  key.aim(0, bytes, 0, bytes.length);
+  key.pointAt(0, bytes, 0, bytes.length);
   return keyHash(0, bytes, 0, bytes.length, 1, 2);
 }
 

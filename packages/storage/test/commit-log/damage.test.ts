@@ -8,7 +8,7 @@ import { DamageError } from '@torc/base/errors';
 import type { DiskImage } from '@torc/sim/disk/disk';
 import { FILE_HEADER_BYTES } from '../../src/commit-log/frame.ts';
 import { logName } from '../../src/commit-log/names.ts';
-import { appendEach, contents, frameOffsets, openLog, overwrite, tamper } from '../support/log-bench.ts';
+import { appendEach, readFileBytes, frameOffsets, openLog, overwrite, tamper } from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
 
 const BATCHES = ['a=1', 'b=22', 'c=333', 'd=4444'];
@@ -74,7 +74,7 @@ test('a flipped bit in the header of any segment is reported as damage at byte 0
 test('a flipped bit or a truncation in any segment but the last is reported as damage', () => {
   for (let number = 1; number < BATCHES.length; number += 1) {
     const path = logName(number);
-    const { length } = contents(World.from(MANY).disk, path);
+    const { length } = readFileBytes(World.from(MANY).disk, path);
     for (let at = FILE_HEADER_BYTES; at < length; at += 1) {
       refuses(MANY, ({ disk }) => disk.flipBit(path, at, at & 7), path, FILE_HEADER_BYTES, `${number} byte ${at}`);
       const cut = ({ disk }: World): void => tamper(disk, path, (file) => file.truncate(at));
@@ -91,7 +91,7 @@ test('a missing first or middle segment is reported as damage, with its file nam
 
 test('a segment overwritten with a copy of another is reported as damage', () => {
   const change = ({ disk }: World): void => {
-    const bytes = contents(disk, logName(1));
+    const bytes = readFileBytes(disk, logName(1));
     tamper(disk, logName(2), (file) => file.truncate(0));
     overwrite(disk, logName(2), 0, bytes);
   };

@@ -3,10 +3,10 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wordsOf } from '@torc/base/bytes';
-import { SAME_VALUES } from '../../src/commit-log/entry.ts';
+import { dataViewOf } from '@torc/base/bytes';
+import { KEY_COUNT_UNCHANGED } from '../../src/commit-log/entry.ts';
 import { logName } from '../../src/commit-log/names.ts';
-import { append, contents, forgeFrame, frameOffsets, openLog, tamper } from '../support/log-bench.ts';
+import { append, readFileBytes, forgeFrame, frameOffsets, openLog, tamper } from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
 
 const PATH = logName(1);
@@ -26,7 +26,7 @@ function forged(nonceSeed: string): Uint8Array {
 function appendAligned(log: ReturnType<typeof openLog>['log'], value: Uint8Array): void {
   const bytes = new Uint8Array(8 + value.length);
   bytes.set(value, 8);
-  log.append(SAME_VALUES, wordsOf(bytes), 0, 8, bytes.length);
+  log.append(KEY_COUNT_UNCHANGED, dataViewOf(bytes), 0, 8, bytes.length);
   log.commitNow();
 }
 
@@ -67,7 +67,7 @@ test('recovery does not replay frames of an earlier segment that are embedded in
   append(log, 'a=1');
   log.commitNow();
   // Store the first segment's bytes as a value in the second. Their checksums are not valid in another segment.
-  const value = contents(world.disk, PATH);
+  const value = readFileBytes(world.disk, PATH);
   log.boundaryNow();
   appendAligned(log, value);
   const second = logName(2);
@@ -80,16 +80,16 @@ test('recovery does not replay frames of an earlier segment that are embedded in
 test('every log segment gets a different nonce, also across restarts', () => {
   const headers = new Set<string>();
   const world = new World();
-  for (let life = 0; life < 5; life += 1) {
+  for (let incarnation = 0; incarnation < 5; incarnation += 1) {
     const { log } = openLog(world);
     append(log, 'a=1');
     log.commitNow();
     log.boundaryNow();
     append(log, 'a=1');
     log.commitNow();
-    world.restart('kept', String(life));
+    world.restart('kept', String(incarnation));
   }
   const logs = world.names();
-  for (const name of logs) headers.add(contents(world.disk, name).subarray(16, 24).join());
+  for (const name of logs) headers.add(readFileBytes(world.disk, name).subarray(16, 24).join());
   assert.equal(headers.size, logs.length);
 });

@@ -5,11 +5,11 @@ import { Refusal } from '@torc/base/errors';
 import { SYNC_FAILURES } from '@torc/sim/disk/faults';
 import type { CommitLog } from '../../src/commit-log/commit-log.ts';
 import { logName } from '../../src/commit-log/names.ts';
-import { append, openLog } from '../support/log-bench.ts';
-import { Events, World } from '../support/world.ts';
+import { append, openLog } from '../support/log-fixture.ts';
+import { RecordingListener, World } from '../support/world.ts';
 
 /** Asserts that the log has stopped, stays stopped, and performs no further disk operations. */
-async function assertStopped(world: World, log: CommitLog, events: Events): Promise<void> {
+async function assertStopped(world: World, log: CommitLog, events: RecordingListener): Promise<void> {
   const told = [...events.lines];
   assert.equal(told.filter((line) => line === 'stopped').length, 1);
   assert.equal(told.at(-1), 'stopped');
@@ -44,7 +44,7 @@ for (const cruelty of [0, 1]) {
   const where = cruelty === 0 ? 'inline' : 'on the thread pool';
   for (const how of SYNC_FAILURES) {
     test(`a sync that fails ${where} (${how}) stops the log permanently`, async () => {
-      const events = new Events();
+      const events = new RecordingListener();
       const world = new World({ cruelty });
       const { log } = openLog(world, { listener: events });
       append(log, 'a=1');
@@ -66,7 +66,7 @@ for (const cruelty of [0, 1]) {
 }
 
 test('a write that fails with an error other than a full disk stops the log', async () => {
-  const events = new Events();
+  const events = new RecordingListener();
   const world = new World();
   const { log } = openLog(world, { listener: events });
   world.disk.faults.failNth('write');
@@ -77,7 +77,7 @@ test('a write that fails with an error other than a full disk stops the log', as
 });
 
 test('entries appended while a failing sync runs on the thread pool are never written', async () => {
-  const events = new Events();
+  const events = new RecordingListener();
   const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
   const { log } = openLog(world, { listener: events });
   world.disk.faults.failSync(1, 'dirty');
@@ -91,7 +91,7 @@ test('entries appended while a failing sync runs on the thread pool are never wr
 
 for (const how of SYNC_FAILURES) {
   test(`a failed sync (${how}) of a full segment stops the log while another sync is in flight`, async () => {
-    const events = new Events();
+    const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events, segmentBytes: 200 });
     append(log, 'a=1');
@@ -106,7 +106,7 @@ for (const how of SYNC_FAILURES) {
   test(`a failed sync (${how}) stops the log when commitNow completes an asynchronous rollover`, async () => {
     // At 5 ms the thread pool is syncing the old segment, and at 15 ms the new one.
     for (const ms of [5, 15]) {
-      const events = new Events();
+      const events = new RecordingListener();
       const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
       const { log } = openLog(world, { listener: events });
       append(log, 'a=1');
@@ -124,7 +124,7 @@ for (const how of SYNC_FAILURES) {
   });
 
   test(`a failed inline sync (${how}) cancels a pending rollover, so no new segment appears`, async () => {
-    const events = new Events();
+    const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });
     append(log, 'a=1');
@@ -141,7 +141,7 @@ for (const how of SYNC_FAILURES) {
   });
 
   test(`a failed sync (${how}) in boundaryNow stops the log`, async () => {
-    const events = new Events();
+    const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });
     append(log, 'a=1');

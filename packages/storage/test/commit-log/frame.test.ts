@@ -4,13 +4,13 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { asciiBytes } from '@torc/base/bytes';
 import {
-  ADDS_VALUE,
-  ENTRY_WHOLE,
+  KEY_COUNT_INCREMENT,
+  ENTRY_FULL_RECORD,
   type EntrySink,
   readEntries,
-  REMOVES_VALUE,
-  SAME_VALUES,
-  stateEntry,
+  KEY_COUNT_DECREMENT,
+  KEY_COUNT_UNCHANGED,
+  encodeStateEntry,
   writeEntryHeader,
 } from '../../src/commit-log/entry.ts';
 import {
@@ -20,9 +20,9 @@ import {
   FILE_HEADER_BYTES,
   type FileHeader,
   FRAME_ALIGNMENT,
-  FRAME_CLOSED,
-  FRAME_END,
-  FRAME_ENTRIES,
+  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_END,
+  FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
   frameBytes,
   readFrame,
@@ -44,7 +44,7 @@ const headers: fc.Arbitrary<FileHeader> = fc.record({
 const frames = fc.record({
   payload: fc.uint8Array({ maxLength: 200 }),
   start: fc.integer({ min: 0, max: 40 }),
-  type: fc.constantFrom(FRAME_ENTRIES, FRAME_CLOSED, FRAME_END),
+  type: fc.constantFrom(FRAME_TYPE_ENTRIES, FRAME_TYPE_CLOSED, FRAME_TYPE_END),
   batch: u53,
   entries: u32,
   synced: u53,
@@ -162,11 +162,11 @@ function entryOf(kind: number, change: number, key: string, record: string): Uin
 
 test('log entries encode to the expected bytes, and entries of old logs decode with change code 0', () => {
   for (const [entry, hex] of [
-    [entryOf(ENTRY_WHOLE, SAME_VALUES, 'ab', 'xyz'), '0200000103000000616278797a'],
-    [entryOf(ENTRY_WHOLE, ADDS_VALUE, 'ab', 'xyz'), '0200001103000000616278797a'],
-    [entryOf(ENTRY_WHOLE, REMOVES_VALUE, 'a', ''), '010000210000000061'],
-    [entryOf(ENTRY_WHOLE, SAME_VALUES, '', ''), '0000000100000000'],
-    [stateEntry(7, 258), '0100000308000000070201000000000000'],
+    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, 'ab', 'xyz'), '0200000103000000616278797a'],
+    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'), '0200001103000000616278797a'],
+    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_DECREMENT, 'a', ''), '010000210000000061'],
+    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, '', ''), '0000000100000000'],
+    [encodeStateEntry(7, 258), '0100000308000000070201000000000000'],
   ] as const) {
     assert.equal(hexOf(entry), hex);
   }
@@ -178,9 +178,9 @@ test('log entries encode to the expected bytes, and entries of old logs decode w
 
 test('entries decode in order, and a truncated payload or trailing bytes are rejected', () => {
   const entries = [
-    entryOf(ENTRY_WHOLE, ADDS_VALUE, 'ab', 'xyz'),
-    stateEntry(7, Number.MAX_SAFE_INTEGER),
-    entryOf(ENTRY_WHOLE, REMOVES_VALUE, 'c', ''),
+    entryOf(ENTRY_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'),
+    encodeStateEntry(7, Number.MAX_SAFE_INTEGER),
+    entryOf(ENTRY_FULL_RECORD, KEY_COUNT_DECREMENT, 'c', ''),
   ];
   const payload = Uint8Array.from(entries.flatMap((entry) => [...entry]));
   const sink = new Told();
@@ -197,7 +197,7 @@ test('an entry with an unknown kind or change code is rejected', () => {
     const [kind, change] = [byte & 0x0f, byte >>> 4];
     const entry = new Uint8Array(8);
     writeEntryHeader(entry, 0, kind, change, 0, 0);
-    const known = kind === ENTRY_WHOLE && change <= REMOVES_VALUE;
+    const known = kind === ENTRY_FULL_RECORD && change <= KEY_COUNT_DECREMENT;
     assert.equal(readEntries(entry, 0, entry.length, 1, new Told()), known, `kind ${kind}, change ${change}`);
   }
 });

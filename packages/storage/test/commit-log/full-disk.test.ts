@@ -9,8 +9,8 @@ import { Crash } from '@torc/sim/crash';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import { logName } from '../../src/commit-log/names.ts';
-import { frameOffsets } from '../support/log-bench.ts';
-import { Events, keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { frameOffsets } from '../support/log-fixture.ts';
+import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const RESERVE = { reserveBytes: 4096 };
 const isFull = (error: unknown): boolean => error instanceof Refusal && error.code === 'disk-full';
@@ -18,13 +18,13 @@ const isFull = (error: unknown): boolean => error instanceof Refusal && error.co
 interface Bench {
   readonly world: World;
   readonly engine: Engine;
-  readonly events: Events;
+  readonly events: RecordingListener;
 }
 
 /** An engine with two keys on a disk with `room` bytes left. */
 async function bench(room: number, options: object = RESERVE): Promise<Bench> {
   const world = new World();
-  const events = new Events();
+  const events = new RecordingListener();
   const engine = await world.open(options, events);
   put(engine, keyOf('a'), recordOf(1, 'old a'));
   put(engine, keyOf('b'), recordOf(2, 'old b'));
@@ -44,11 +44,11 @@ test('a batch that does not fit is refused entirely, truncated from the log and 
   put(engine, keyOf('c'), recordOf(4, 'c'.repeat(5000)));
   put(engine, keyOf('a'), recordOf(5, 'newer a'));
   put(engine, keyOf('b'), recordOf(6));
-  assert.equal(valueUnder(engine, 'a'), 'newer a');
+  assert.equal(readValue(engine, 'a'), 'newer a');
   await world.turn();
   assert.deepEqual(events.lines, ['durable 1', 'refused 2']);
   assert.deepEqual(
-    ['a', 'b', 'c'].map((key) => valueUnder(engine, key)),
+    ['a', 'b', 'c'].map((key) => readValue(engine, key)),
     ['old a', 'old b', undefined],
   );
   assert.deepEqual([engine.parts.memtables.active.memtable.count, engine.valueCount(0)], [count, values]);
@@ -70,7 +70,7 @@ test('on a full disk the open batch uses the reserve, then writes are refused bu
   world.restart('dropped');
   const again = await world.open({ reserveBytes: 0 });
   assert.deepEqual(
-    ['a', 'b', 'c', 'd'].map((key) => valueUnder(again, key)),
+    ['a', 'b', 'c', 'd'].map((key) => readValue(again, key)),
     [undefined, 'old b', 'c'.repeat(500), undefined],
   );
 });
@@ -100,13 +100,13 @@ test('an engine that starts on a full disk serves reads and deletes', async () =
   // Leave enough space for the files written at startup, but not for the reserve file.
   if (world.names().includes('reserve')) world.disk.remove('reserve');
   world.disk.capacityBytes = world.disk.usedBytes() + 600;
-  const events = new Events();
+  const events = new RecordingListener();
   const engine = await world.open(RESERVE, events);
-  assert.equal(valueUnder(engine, 'a'), 'old a');
+  assert.equal(readValue(engine, 'a'), 'old a');
   assert.throws(() => put(engine, keyOf('c'), recordOf(9, 'c')), isFull);
   put(engine, keyOf('a'), recordOf(10));
   await world.turn();
-  assert.equal(valueUnder(engine, 'a'), undefined);
+  assert.equal(readValue(engine, 'a'), undefined);
   assert.match(events.lines.join(), /^durable/);
 });
 
@@ -123,7 +123,7 @@ test('a batch is refused if no new segment fits, and succeeds once there is disk
     await world.turn();
     assert.deepEqual(events.lines, ['durable 1', 'refused 2', 'durable 3'], `room for ${room} bytes`);
     world.restart('dropped');
-    assert.equal(valueUnder(await world.open(options), 'c'), 'c'.repeat(560));
+    assert.equal(readValue(await world.open(options), 'c'), 'c'.repeat(560));
   }
 });
 
@@ -153,11 +153,11 @@ test('a flush that runs out of space leaves no file, loses no data and is retrie
     [],
   );
   const image = world.disk.snapshot('dropped');
-  assert.equal(valueUnder(await World.from(image).open(), 'c'), randomText(600));
+  assert.equal(readValue(await World.from(image).open(), 'c'), randomText(600));
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   await world.scheduler.runFor(2500);
   assert.ok(world.names().some((name) => name.startsWith('table-')));
-  assert.equal(valueUnder(engine, 'c'), randomText(600));
+  assert.equal(readValue(engine, 'c'), randomText(600));
   assert.ok(!engine.isFull);
 });
 
@@ -184,7 +184,7 @@ test('a batch that does not fit is refused even if the full disk also fails the 
   put(engine, keyOf('a'), recordOf(3, 'y'.repeat(200)));
   await world.turn();
   assert.deepEqual(events.lines, ['durable 1', 'refused 2']);
-  assert.equal(valueUnder(engine, 'a'), 'old a');
+  assert.equal(readValue(engine, 'a'), 'old a');
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   await world.scheduler.runFor(1100);
   put(engine, keyOf('b'), recordOf(4, 'new b'));
@@ -192,13 +192,13 @@ test('a batch that does not fit is refused even if the full disk also fails the 
   assert.equal(events.lines.at(-1), 'durable 3');
   world.restart('dropped');
   const again = await world.open();
-  assert.deepEqual([valueUnder(again, 'a'), valueUnder(again, 'b')], ['old a', 'new b']);
+  assert.deepEqual([readValue(again, 'a'), readValue(again, 'b')], ['old a', 'new b']);
 });
 
 test('a partly written, refused frame is not recovered even if its unwritten part is all zeros', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const world = new World({ seed });
-    const events = new Events();
+    const events = new RecordingListener();
     const engine = await world.open({ aheadBytes: 4096 }, events);
     put(engine, keyOf('a'), recordOf(1, 'old a'));
     await world.turn();
@@ -211,7 +211,7 @@ test('a partly written, refused frame is not recovered even if its unwritten par
     assert.deepEqual(events.lines, ['durable 1', 'refused 2']);
     world.restartProcess();
     world.disk.faults.heal();
-    assert.equal(valueUnder(await world.open(), 'a'), 'old a', `seed ${seed}`);
+    assert.equal(readValue(await world.open(), 'a'), 'old a', `seed ${seed}`);
   }
 });
 

@@ -2,21 +2,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CommitLog } from '../../src/commit-log/commit-log.ts';
-import { append, openLog } from '../support/log-bench.ts';
+import { append, openLog } from '../support/log-fixture.ts';
 import { SyncCounter } from '../support/sync-counter.ts';
-import { Events, World } from '../support/world.ts';
+import { RecordingListener, World } from '../support/world.ts';
 
 interface Bench {
   readonly world: World;
   readonly log: CommitLog;
   readonly syncs: SyncCounter;
-  readonly events: Events;
+  readonly events: RecordingListener;
 }
 
 function bench(cruelty = 0): Bench {
   const world = new World({ cruelty });
   const syncs = new SyncCounter(world.disk);
-  const events = new Events();
+  const events = new RecordingListener();
   const { log } = openLog(world, { listener: events, ports: { ...world.ports(), disk: syncs } });
   syncs.now = 0;
   return { world, log, syncs, events };
@@ -51,7 +51,7 @@ test('writes that arrive during a thread-pool sync share the next sync', async (
   assert.deepEqual([syncs.now, syncs.later], [0, 1]);
   assert.deepEqual(events.lines, []);
   await world.scheduler.runFor(100);
-  assert.deepEqual([syncs.now, syncs.later, syncs.mostUnderWay], [0, 2, 1]);
+  assert.deepEqual([syncs.now, syncs.later, syncs.maxInFlight], [0, 2, 1]);
   assert.deepEqual(events.lines, ['durable 1', 'durable 2']);
 });
 
@@ -63,7 +63,7 @@ test('under steady writes, thread-pool syncs never overlap and batches become du
     await world.turn();
   }
   await world.scheduler.runFor(100);
-  assert.equal(syncs.mostUnderWay, 1);
+  assert.equal(syncs.maxInFlight, 1);
   assert.ok(syncs.later > 10 && syncs.later < 150, `${syncs.later} syncs for 300 turns`);
   const order = events.lines.map((line) => Number(line.replace('durable ', '')));
   assert.deepEqual(

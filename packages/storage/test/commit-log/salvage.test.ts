@@ -7,11 +7,11 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { Crash } from '@torc/sim/crash';
 import type { DiskImage } from '@torc/sim/disk/disk';
-import type { Gap } from '../../src/commit-log/salvage.ts';
+import type { SalvageGap } from '../../src/commit-log/salvage.ts';
 import { logName, logNumbers } from '../../src/commit-log/names.ts';
 import { FILE_HEADER_BYTES } from '../../src/commit-log/frame.ts';
-import { contents, frameOffsets } from '../support/log-bench.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { readFileBytes, frameOffsets } from '../support/log-fixture.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 /** A segment size that two of this file's batches fill. */
@@ -34,32 +34,32 @@ async function salvages(
   damage: (world: World) => void,
   lost: readonly string[],
   aside: readonly string[],
-): Promise<readonly Gap[]> {
+): Promise<readonly SalvageGap[]> {
   const world = World.from(image);
   damage(world);
   await assert.rejects(World.from(world.disk.snapshot()).open(TWO_PER_SEGMENT), DamageError);
-  const damaged = new Map(aside.map((name) => [name, contents(world.disk, name)]));
+  const damaged = new Map(aside.map((name) => [name, readFileBytes(world.disk, name)]));
   const engine = await world.open({ ...TWO_PER_SEGMENT, salvage: true });
   const expected = KEYS.map((key) => (lost.includes(key) ? undefined : `value of ${key}`));
   assert.deepEqual(
-    KEYS.map((key) => valueUnder(engine, key)),
+    KEYS.map((key) => readValue(engine, key)),
     expected,
   );
-  for (const [name, bytes] of damaged) assert.deepEqual(contents(world.disk, `salvaged-${name}`), bytes, name);
+  for (const [name, bytes] of damaged) assert.deepEqual(readFileBytes(world.disk, `salvaged-${name}`), bytes, name);
   put(engine, keyOf('z'), recordOf(100, 'written after'));
   await world.turn();
   world.restart('dropped');
   const next = await world.open(TWO_PER_SEGMENT);
   assert.deepEqual(
-    KEYS.map((key) => valueUnder(next, key)),
+    KEYS.map((key) => readValue(next, key)),
     expected,
   );
-  assert.equal(valueUnder(next, 'z'), 'written after');
+  assert.equal(readValue(next, 'z'), 'written after');
   assert.deepEqual(next.recovery.gaps, []);
   return engine.recovery.gaps;
 }
 
-const ranges = (gaps: readonly Gap[]): unknown[] =>
+const ranges = (gaps: readonly SalvageGap[]): unknown[] =>
   gaps.map(({ path, fromBytes, toBytes, firstBatch, lastBatch }) => [path, fromBytes, toBytes, firstBatch, lastBatch]);
 
 test('a salvage of a damaged frame in the last segment keeps all other frames', async () => {
@@ -146,13 +146,13 @@ test('with segments of different lengths, a missing one does not truncate its pr
   }
   const image = world.disk.snapshot();
   const logs = world.names().filter((name) => name.startsWith('log-'));
-  const sizes = logs.map((name) => contents(World.from(image).disk, name).length);
+  const sizes = logs.map((name) => readFileBytes(World.from(image).disk, name).length);
   assert.ok(new Set(sizes).size > 1);
   for (const name of logs.slice(0, -1)) {
     const trial = World.from(image);
     trial.disk.remove(name);
     const saved = await trial.open({ ...TWO_PER_SEGMENT, salvage: true });
-    const left = KEYS.filter((key) => valueUnder(saved, key) !== undefined).length;
+    const left = KEYS.filter((key) => readValue(saved, key) !== undefined).length;
     assert.ok(left >= KEYS.length - 2, `${left} keys left without ${name}`);
   }
 });
@@ -163,7 +163,7 @@ test('a salvage flushes the recovered data to tables, so the next start replays 
   const engine = await world.open({ ...TWO_PER_SEGMENT, salvage: true });
   await world.scheduler.runFor(100);
   assert.deepEqual(logNumbers(world.names()).length, 1);
-  assert.equal(engine.parts.shelf.current.runs.length, 1);
+  assert.equal(engine.parts.versionSet.current.runs.length, 1);
   world.restart('dropped');
   const next = await world.open(TWO_PER_SEGMENT);
   assert.deepEqual([next.recovery.batches, next.recovery.tables], [0, 1]);
@@ -188,7 +188,7 @@ test('after a crash during a salvage, the next start reports the damage again or
       assert.ok(error instanceof DamageError);
       return World.from(image2).open({ salvage: true });
     });
-    const left = KEYS.filter((key) => valueUnder(engine, key) === `value of ${key}`);
+    const left = KEYS.filter((key) => readValue(engine, key) === `value of ${key}`);
     assert.deepEqual(
       left,
       KEYS.filter((key) => key !== 'b'),

@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Events, keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const EVERY = { syncEveryMs: 100 };
 
 test('with syncEveryMs, a batch is acknowledged at once but survives power loss only after the timer', async () => {
   const world = new World();
-  const events = new Events();
+  const events = new RecordingListener();
   const engine = await world.open(EVERY, events);
   put(engine, keyOf('a'), recordOf(1, 'one'));
   await world.turn();
@@ -21,8 +21,8 @@ test('with syncEveryMs, a batch is acknowledged at once but survives power loss 
   assert.deepEqual(events.lines, ['durable 1', 'durable 2']);
   world.restart('dropped');
   const again = await world.open(EVERY);
-  assert.equal(valueUnder(again, 'a'), 'one');
-  assert.equal(valueUnder(again, 'b'), undefined, 'what was not synced yet is lost: that is the bargain');
+  assert.equal(readValue(again, 'a'), 'one');
+  assert.equal(readValue(again, 'b'), undefined, 'what was not synced yet is lost: that is the bargain');
 });
 
 test('with syncEveryMs, neither a process crash nor a clean shutdown loses a write', async () => {
@@ -32,11 +32,11 @@ test('with syncEveryMs, neither a process crash nor a clean shutdown loses a wri
   await world.turn();
   world.restartProcess();
   const again = await world.open(EVERY);
-  assert.equal(valueUnder(again, 'a'), 'one');
+  assert.equal(readValue(again, 'a'), 'one');
   put(again, keyOf('b'), recordOf(2, 'two'));
   await world.scheduler.settle(again.close());
   world.restart('dropped');
-  assert.equal(valueUnder(await world.open(EVERY), 'b'), 'two');
+  assert.equal(readValue(await world.open(EVERY), 'b'), 'two');
 });
 
 test('with syncEveryMs, a segment is synced before the next begins, so power loss drops only the tail', async () => {
@@ -48,7 +48,7 @@ test('with syncEveryMs, a segment is synced before the next begins, so power los
   }
   world.restart('dropped');
   const again = await world.open(EVERY);
-  const there = Array.from({ length: 60 }, (_, n) => valueUnder(again, `key ${n}`) !== undefined);
+  const there = Array.from({ length: 60 }, (_, n) => readValue(again, `key ${n}`) !== undefined);
   const lost = there.indexOf(false);
   assert.ok(lost > 20, `only what the last segment held may be lost, not from ${lost} on`);
   assert.ok(!there.slice(lost).includes(true), 'what is lost is the end');
@@ -65,7 +65,7 @@ test('a write made during a slow periodic sync is synced later, even if no other
     await world.scheduler.runFor(60_000);
     world.restart('dropped');
     const again = await world.open(EVERY);
-    assert.deepEqual([valueUnder(again, 'a'), valueUnder(again, 'b')], ['one', 'two'], `seed ${seed}`);
+    assert.deepEqual([readValue(again, 'a'), readValue(again, 'b')], ['one', 'two'], `seed ${seed}`);
   }
 });
 
@@ -78,5 +78,5 @@ test('a clean shutdown syncs the log even if the closing frame does not fit on t
   await world.scheduler.settle(engine.close());
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   world.restart('dropped');
-  assert.equal(valueUnder(await world.open(), 'a'), 'one');
+  assert.equal(readValue(await world.open(), 'a'), 'one');
 });

@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Crash } from '@torc/sim/crash';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import { append, appendEach, openLog } from '../support/log-bench.ts';
-import { Events, World } from '../support/world.ts';
+import { append, appendEach, openLog } from '../support/log-fixture.ts';
+import { RecordingListener, World } from '../support/world.ts';
 
 test('an unsynced batch that is recovered after a process crash survives a later power failure', () => {
   for (const mode of LOSS_MODES) {
@@ -32,14 +32,14 @@ test('an unsynced batch that is recovered after a process crash survives a later
 test('repeated crashes neither lose nor duplicate log entries', () => {
   const world = new World();
   const expected: string[] = [];
-  for (let life = 0; life < 12; life += 1) {
+  for (let incarnation = 0; incarnation < 12; incarnation += 1) {
     const { log, lines, recovered } = openLog(world, { segmentBytes: 300 });
     assert.deepEqual(lines, expected);
     assert.equal(recovered.nextBatch, expected.length + 1);
-    const fresh = Array.from({ length: life % 4 }, (_, n) => `k${life}.${n}=${'v'.repeat(n * 60)}`);
+    const fresh = Array.from({ length: incarnation % 4 }, (_, n) => `k${incarnation}.${n}=${'v'.repeat(n * 60)}`);
     appendEach(log, fresh);
     expected.push(...fresh);
-    if (life % 3 === 0) world.restart('dropped', String(life));
+    if (incarnation % 3 === 0) world.restart('dropped', String(incarnation));
     else world.restartProcess();
   }
 });
@@ -66,7 +66,7 @@ test('a crash at any disk operation of log recovery loses no entry, in every los
 
 test('after a clean close, recovery does not rewrite the tail of the log', async () => {
   const world = new World();
-  const events = new Events();
+  const events = new RecordingListener();
   const { log } = openLog(world, { listener: events });
   appendEach(log, ['a=1', 'b=2']);
   await world.scheduler.settle(log.close());
@@ -100,7 +100,7 @@ test('a closed log writes no further entries, and refuses calls that need a sync
   log.commitNow();
   assert.ok(log.durableBatch < log.openBatch);
   const closed = { code: 'stopped', message: 'the commit log is closed' };
-  assert.throws(() => log.settleNow(), closed);
+  assert.throws(() => log.commitOrThrow(), closed);
   assert.throws(() => log.boundaryNow(), closed);
   assert.throws(() => log.boundaryLater(() => {}), closed);
   world.restart('dropped');

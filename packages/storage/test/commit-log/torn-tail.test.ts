@@ -6,13 +6,13 @@ import { logName } from '../../src/commit-log/names.ts';
 import {
   append,
   appendEach,
-  contents,
+  readFileBytes,
   forgeFrame,
   frameOffsets,
   openLog,
   overwrite,
   tamper,
-} from '../support/log-bench.ts';
+} from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
 
 const PATH = logName(1);
@@ -35,7 +35,7 @@ function killed(): Killed {
   for (const line of LAST) append(log, line);
   log.commitNow();
   const [from, to] = frameOffsets(world.disk, PATH).slice(-2) as [number, number];
-  return { image: world.disk.snapshot(), bytes: contents(world.disk, PATH), from, to };
+  return { image: world.disk.snapshot(), bytes: readFileBytes(world.disk, PATH), from, to };
 }
 
 /** Applies `change` to the log and opens it twice. Both recoveries must return the `expected` entries. */
@@ -43,7 +43,7 @@ function judge(image: DiskImage, change: (world: World) => void, expected: reado
   const world = World.from(image);
   change(world);
   // Trailing zeros may be preallocated space, and do not count as truncated bytes.
-  const tail = contents(world.disk, PATH).subarray(framesEnd);
+  const tail = readFileBytes(world.disk, PATH).subarray(framesEnd);
   const cutBytes = tail.findLastIndex((byte) => byte !== 0) + 1;
   const { lines, recovered } = openLog(world);
   assert.deepEqual(lines, expected);

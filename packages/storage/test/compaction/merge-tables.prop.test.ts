@@ -2,21 +2,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
+import { isLive } from '@torc/base/record/visibility';
 import { type MergeOutput, SplitOutput, TableMerge, type TableOutput } from '../../src/compaction/merge-tables.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
 import type { ArrayEntry } from '../read/array-cursor.ts';
-import { ALWAYS, blockOf, type Delays, delaysOf, FlakyCursor, NEVER } from '../read/flaky-cursor.ts';
-import { MIDDLE_MS, STATES } from '../read/history.ts';
-import { anyDelays, anyEntries, mergeModel } from '../read/programs.ts';
+import {
+  ALWAYS_NEEDS_DISK,
+  fakeBlockFor,
+  type DiskMissSchedule,
+  cyclicDiskMisses,
+  FlakyCursor,
+  NEVER_NEEDS_DISK,
+} from '../read/flaky-cursor.ts';
+import { EXPIRY_MIDPOINT_MS, HISTORY_STEPS } from '../read/history.ts';
+import { anyDiskMisses, anyEntries, mergeModel } from '../read/cursor-calls.ts';
 import { recordOf } from '../support/world.ts';
 
 const anySources = fc.array(anyEntries, { maxLength: 5 });
 const anyRule = fc.record({
   atBottom: fc.boolean(),
-  horizon: fc.integer({ min: 0, max: STATES }),
-  wallMs: fc.constantFrom(0, MIDDLE_MS, MIDDLE_MS * 2),
+  horizon: fc.integer({ min: 0, max: HISTORY_STEPS }),
+  wallMs: fc.constantFrom(0, EXPIRY_MIDPOINT_MS, EXPIRY_MIDPOINT_MS * 2),
 });
 
 class Collected implements MergeOutput {
@@ -42,17 +49,17 @@ function drive(merge: TableMerge, input: MergeCursor, stepBytes: number): void {
     const before = merge.bytesIn;
     const progress = merge.step(stepBytes);
     if (progress === 'done') return;
-    if (progress === 'needs-disk') input.provide(blockOf(input.wants));
+    if (progress === 'needs-disk') input.provide(fakeBlockFor(input.wants));
     else assert.ok(merge.bytesIn - before >= Math.max(1, stepBytes) || merge.bytesIn > before);
   }
   assert.fail('a merge does not end');
 }
 
 /** Runs random merges, and throws if a result differs from the model. */
-function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void {
+function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSchedule): void {
   const anyStepBytes = fc.constantFrom(0, 1, 100, 1000, Infinity);
   fc.assert(
-    fc.property(anySources, anyRule, anyDelays, anyStepBytes, (sources, rule, numbers, stepBytes) => {
+    fc.property(anySources, anyRule, anyDiskMisses, anyStepBytes, (sources, rule, numbers, stepBytes) => {
       const delays = delaysFrom(numbers);
       const input = new MergeCursor(sources.map((entries) => new FlakyCursor(entries, delays)));
       const output = new Collected();
@@ -64,11 +71,11 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void
       const gone = rule.atBottom ? merged.filter((entry) => isOld(entry, rule)) : [];
       const kept = merged.filter((entry) => !gone.includes(entry));
       assert.deepEqual(output.entries, kept);
-      assert.deepEqual([merge.entriesIn, merge.entriesOut, merge.forgotten], [merged.length, kept.length, gone.length]);
+      assert.deepEqual([merge.entriesIn, merge.entriesOut, merge.purged], [merged.length, kept.length, gone.length]);
       assert.deepEqual([merge.bytesIn, merge.bytesOut], [bytesOf(merged), bytesOf(kept)]);
       const values = gone.filter(({ record }) => decodeRecord(record).siblings[0]?.tombstone !== true);
       assert.deepEqual(
-        merge.forgottenValues,
+        merge.purgedKeys,
         values.map(({ key }) => key),
       );
     }),
@@ -77,15 +84,17 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void
 }
 
 test('a merge keeps the newest entries, and drops old tombstones and expired values at the bottom level', () =>
-  agree(1500, delaysOf));
+  agree(1500, cyclicDiskMisses));
 
-test('a merge makes progress even if every cursor call needs a disk read', () => agree(500, () => ALWAYS));
+test('a merge makes progress even if every cursor call needs a disk read', () => agree(500, () => ALWAYS_NEEDS_DISK));
 
 test('a merge drops a tombstone only at the bottom level', () => {
   const entry = { key: Uint8Array.of(0, 1, 0, 0, 0, 0), record: encodeRecord(recordOf(1)) };
   const run = (atBottom: boolean): ArrayEntry[] => {
     const output = new Collected();
-    new TableMerge(new FlakyCursor([entry], NEVER), output, { atBottom, horizon: 9, wallMs: 0 }).step(Infinity);
+    new TableMerge(new FlakyCursor([entry], NEVER_NEEDS_DISK), output, { atBottom, horizon: 9, wallMs: 0 }).step(
+      Infinity,
+    );
     return output.entries;
   };
   assert.deepEqual(run(false), [entry]);

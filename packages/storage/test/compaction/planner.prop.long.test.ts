@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { editOf } from '../../src/background/compactor.ts';
-import { LeanTables } from '../../src/compaction/covered.ts';
+import { manifestEditOf } from '../../src/background/compactor.ts';
+import { LowGarbageTables } from '../../src/compaction/table-shrink.ts';
 import { planCompaction, type CompactionPlan, type PlanOptions } from '../../src/compaction/planner.ts';
-import { NO_REQUEST } from '../../src/compaction/sweep-request.ts';
-import type { PlacedTable } from '../../src/manifest/edit.ts';
+import { NO_COMPACTION_REQUEST } from '../../src/compaction/full-compaction-request.ts';
+import type { ManifestTable } from '../../src/manifest/edit.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
 import { IndexBlockBuilder } from '../../src/sstable/index-block.ts';
 import type { Table } from '../../src/sstable/table.ts';
-import { isInRanges, makeRuns, type LiveTable, type Run } from '../../src/version/version.ts';
+import { isInRanges, groupIntoRuns, type LiveTable, type SortedRun } from '../../src/version/version.ts';
 
 const KEY_BYTES = 8;
 const TABLE_KEYS = 8;
@@ -44,9 +44,9 @@ class Paper {
   readonly random: SimRandom;
   readonly options: PlanOptions;
   readonly held: Held = new Map();
-  readonly lean = new LeanTables();
+  readonly lean = new LowGarbageTables();
   readonly #topIndexes = new Map<number, Uint8Array>();
-  tables = new Map<number, PlacedTable>();
+  tables = new Map<number, ManifestTable>();
   next = 1;
   #now = 1;
 
@@ -57,7 +57,7 @@ class Paper {
       upperShare: this.random.pick([0.1, 0.25, 1]),
       memtableBytes: 80,
       stepBytes: (1 + this.random.below(3)) * TABLE_KEYS * KEY_BYTES,
-      wantsRoom: false,
+      isDiskFull: false,
       expectsDrops: false,
       roomBytes: Number.POSITIVE_INFINITY,
       replacedBytes: this.random.pick([0, Number.POSITIVE_INFINITY]),
@@ -66,14 +66,14 @@ class Paper {
       horizon: 0,
       tried: new Set(),
       lean: new Set(),
-      requested: NO_REQUEST,
+      requested: NO_COMPACTION_REQUEST,
       minReclaimBytes: 0,
     };
     for (let n = this.random.below(5); n > 0; n -= 1) this.flush();
   }
 
-  get runs(): Run[] {
-    return makeRuns(
+  get runs(): SortedRun[] {
+    return groupIntoRuns(
       [...this.tables.values()].map((placed) => {
         const topIndex = this.#topIndexes.get(placed.meta.number);
         return { placed, table: { topIndex } as Table };
@@ -125,7 +125,7 @@ class Paper {
   }
 
   /** Returns the write time that a read would find for each key. */
-  shown(runs: readonly Run[] = this.runs): Map<number, number> {
+  shown(runs: readonly SortedRun[] = this.runs): Map<number, number> {
     const shown = new Map<number, number>();
     for (const run of runs) {
       for (const { placed } of run.tables) {
@@ -157,7 +157,7 @@ class Paper {
       metas.push(this.#table(new Map(sorted.slice(at, at + TABLE_KEYS))));
     }
     if (plan.why === 'covered' || plan.atBottom) for (const { number } of metas) this.lean.wrote(number);
-    const { put, removed } = editOf(plan, metas, this.tables);
+    const { put, removed } = manifestEditOf(plan, metas, this.tables);
     for (const number of removed) assert.ok(this.tables.delete(number), 'what goes was there');
     for (const placed of put) this.tables.set(placed.meta.number, placed);
   }
@@ -254,14 +254,14 @@ test('with little disk space every step fits and preserves all reads, and compac
       for (let round = 0; round < 12; round += 1) {
         paper.flush();
         const capacity = paper.bytes + paper.random.below(400);
-        const wantsRoom = paper.random.chance(0.5);
+        const isDiskFull = paper.random.chance(0.5);
         const rewritten = new Set<number>();
         for (let step = 0; ; step += 1) {
           const roomBytes = capacity - paper.bytes;
           const before = paper.bytes;
           const { liveShare, runs } = paper;
-          const lean = paper.lean.at(liveShare, wantsRoom, runs);
-          const plan = planCompaction(runs, { ...paper.options, wantsRoom, liveShare, lean, roomBytes });
+          const lean = paper.lean.at(liveShare, isDiskFull, runs);
+          const plan = planCompaction(runs, { ...paper.options, isDiskFull, liveShare, lean, roomBytes });
           if (plan === undefined) break;
           assert.ok(step < 200, 'it comes to an end');
           assert.ok(plan.bytes * liveShare <= roomBytes + 1, `${plan.bytes} of ${roomBytes} bytes`);
@@ -273,7 +273,7 @@ test('with little disk space every step fits and preserves all reads, and compac
           if (plan.why === 'covered') {
             covered += 1;
             assert.ok(paper.bytes <= before, 'it frees what it leaves out');
-            const [{ placed }] = (plan.inputs[0] as Run).tables as readonly [LiveTable];
+            const [{ placed }] = (plan.inputs[0] as SortedRun).tables as readonly [LiveTable];
             assert.ok(placed.holes.length > 0 || !rewritten.has(placed.meta.number), 'no table is rewritten twice');
             for (let number = next; number < paper.next; number += 1) rewritten.add(number);
           }

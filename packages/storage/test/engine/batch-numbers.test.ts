@@ -6,7 +6,7 @@ import { logName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import { KEY_PREFIX_BYTES } from '../../src/key.ts';
 import { AT_ENTRY } from '../../src/cursor.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 /** Creates a data directory whose next batch number is `firstBatch`. */
 function worldAt(firstBatch: number): World {
@@ -43,7 +43,7 @@ for (const firstBatch of [1, 2 ** 31 + 5, 2 ** 32 - 2, 2 ** 32 + 5, 2 ** 32 + 2 
     assert.deepEqual(walk(engine), ['a=old', 'b=old']);
     world.restart('dropped');
     const again = await world.open();
-    assert.equal(valueUnder(again, 'a'), 'old');
+    assert.equal(readValue(again, 'a'), 'old');
     assert.deepEqual(walk(again), ['a=old', 'b=old'], 'after the restart');
     const snapshot = again.snapshots.take();
     put(again, keyOf('a'), recordOf(2, 'new'));

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Engine } from '../../src/engine.ts';
-import { tamper } from '../support/log-bench.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { tamper } from '../support/log-fixture.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const TINY = { memtableBytes: 8 * 1024, tableBytes: 8 * 1024, blockBytes: 256, tierRuns: 2, upperShare: 0.5 };
 
@@ -33,7 +33,7 @@ async function fill(world: World, engine: Engine, from: number, to: number, text
 }
 
 function shows(engine: Engine, n: number): string | undefined {
-  return engine.withLoaded(() => valueUnder(engine, `key ${n}`))?.split(' ')[0];
+  return engine.withLoaded(() => readValue(engine, `key ${n}`))?.split(' ')[0];
 }
 
 test('a checkpoint opens as a data directory, with the table and log data as of its creation', async () => {

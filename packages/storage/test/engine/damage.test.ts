@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import type { Engine } from '../../src/engine.ts';
 import { tableNumbers, tableName } from '../../src/sstable/names.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const OPTIONS = { tierRuns: 2, blockBytes: 200, codec: 0, bottomCodec: 0, memoryBytes: 1, upperShare: 0.25 } as const;
 const NAMES = Array.from({ length: 60 }, (_, n) => `key ${n}`);
@@ -21,7 +21,7 @@ async function flushed(world: World, engine: Engine, round: number): Promise<voi
 /** The value, or `damaged`. */
 function outcome(engine: Engine, name: string): string | undefined {
   try {
-    return valueUnder(engine, name);
+    return readValue(engine, name);
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
     return 'damaged';
@@ -29,7 +29,7 @@ function outcome(engine: Engine, name: string): string | undefined {
 }
 
 function damagedRanges(engine: Engine): number {
-  return engine.parts.shelf.current.runs
+  return engine.parts.versionSet.current.runs
     .flatMap((run) => run.tables)
     .reduce((sum, { placed }) => sum + placed.damaged.length, 0);
 }

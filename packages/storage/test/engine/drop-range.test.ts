@@ -7,8 +7,8 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import type { KeyRange } from '../../src/key.ts';
-import { NEEDS_LOAD } from '../../src/read/needs-disk.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { NEEDS_DISK_ERROR } from '../../src/read/needs-disk.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const TINY = { memtableBytes: 8 * 1024, tableBytes: 8 * 1024, blockBytes: 256, tierRuns: 2, upperShare: 0.5 };
 const BUCKET_1: KeyRange = { from: Uint8Array.of(0, 1), to: Uint8Array.of(0, 2) };
@@ -51,7 +51,7 @@ class Run {
       for (let n = 0; n < 150; n += 1) {
         const expected = this.model.get(`${bucket} ${n}`);
         if (expected !== undefined) counts[bucket] = (counts[bucket] as number) + 1;
-        const found = engine.withLoaded(() => valueUnder(engine, keyOf(`key ${n}`, bucket)));
+        const found = engine.withLoaded(() => readValue(engine, keyOf(`key ${n}`, bucket)));
         assert.equal(found, expected, `${when}: bucket ${bucket}, key ${n}`);
       }
     }
@@ -103,7 +103,7 @@ test('a write that arrives while its range is being dropped is kept', async () =
       run.one(engine, 1, written % 150);
       written += 1;
     } catch (error) {
-      if (error !== NEEDS_LOAD) throw error;
+      if (error !== NEEDS_DISK_ERROR) throw error;
     }
     await world.turn();
   }
@@ -161,7 +161,7 @@ for (const writesMeanwhile of [false, true]) {
   test(`one compaction reclaims the space of a series of range drops (concurrent writes: ${writesMeanwhile})`, async () => {
     const world = new World({ seed: 7 });
     const engine = await world.open({ ...TINY, tableBytes: 64 * 1024, tierRuns: 4, codec: 0, bottomCodec: 0 });
-    const { compactor, shelf } = engine.parts;
+    const { compactor, versionSet } = engine.parts;
     let stamp = 0;
     const write = async (count: number): Promise<void> => {
       for (const end = stamp + count; stamp < end; stamp += 1) {
@@ -176,8 +176,11 @@ for (const writesMeanwhile of [false, true]) {
     };
     await write(2000);
     await drop(0);
-    assert.ok((shelf.current.runs.at(-1)?.bytes ?? 0) > 0.85 * shelf.liveBytes, 'a drop by itself begins a sweep');
-    const [heldBytes, writtenBytes] = [shelf.liveBytes, compactor.bytesOut];
+    assert.ok(
+      (versionSet.current.runs.at(-1)?.bytes ?? 0) > 0.85 * versionSet.liveBytes,
+      'a drop by itself begins a sweep',
+    );
+    const [heldBytes, writtenBytes] = [versionSet.liveBytes, compactor.bytesOut];
     for (let number = 2; number < 30; number += 2) {
       if (writesMeanwhile) await write(20);
       compactor.expectDrops();
@@ -186,7 +189,7 @@ for (const writesMeanwhile of [false, true]) {
     }
     assert.ok(compactor.bytesOut - writtenBytes < heldBytes / 2, 'the bottom is not rewritten meanwhile');
     await world.scheduler.runFor(10_000);
-    assert.ok(shelf.liveBytes < 0.75 * heldBytes, `${shelf.liveBytes} of ${heldBytes} bytes are left`);
+    assert.ok(versionSet.liveBytes < 0.75 * heldBytes, `${versionSet.liveBytes} of ${heldBytes} bytes are left`);
     assert.ok(compactor.bytesOut - writtenBytes < 1.2 * heldBytes);
   });
 }

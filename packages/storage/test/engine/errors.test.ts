@@ -9,7 +9,7 @@ import { DiskError, Refusal } from '@torc/base/errors';
 import type { SimDisk } from '@torc/sim/disk/disk';
 import type { OperationKind } from '@torc/sim/disk/faults';
 import type { Engine } from '../../src/engine.ts';
-import { Events, keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const OPTIONS = {
   segmentBytes: 2000,
@@ -40,7 +40,7 @@ interface Told {
   readonly tried: Map<string, Set<string>>;
 }
 
-async function work(world: World, events: Events): Promise<Told> {
+async function work(world: World, events: RecordingListener): Promise<Told> {
   const acknowledged = new Map<string, string>();
   const tried = new Map<string, Set<string>>();
   let engine: Engine | undefined;
@@ -68,7 +68,7 @@ async function work(world: World, events: Events): Promise<Told> {
 
 function check(engine: Engine, { acknowledged, tried }: Told, when: string): void {
   for (const [name, value] of acknowledged) {
-    const found = valueUnder(engine, name);
+    const found = readValue(engine, name);
     assert.ok(
       found === value || (found !== undefined && tried.get(name)?.has(found)),
       `${name} ${when}: ${found?.slice(0, 5)}`,
@@ -84,7 +84,7 @@ for (const kind of KINDS) {
         const world = new World({ seed: nth, cruelty: nth % 3 === 0 ? 1 : 0, faults: { shortWrites: 0.2 } });
         const seen = watch(world.disk);
         world.disk.faults.failNth(kind, nth, code);
-        const told = await work(world, new Events());
+        const told = await work(world, new RecordingListener());
         world.disk.faults.heal();
         if (told.engine !== undefined) check(told.engine, told, `after ${kind} ${nth}`);
         world.restart('dropped', String(nth));

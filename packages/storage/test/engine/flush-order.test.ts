@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const bucketOf = (key: string): number => [0, 1, 0x800, 0xff00][key.length % 4] as number;
 
@@ -23,8 +23,8 @@ test('keys with and without shared hash tags, written in random order, flush to 
   }
   await world.scheduler.settle(engine.flush());
   assert.deepEqual(
-    engine.parts.shelf.current.runs.map(({ tables }) => tables.map(({ placed }) => placed.meta.entries)),
+    engine.parts.versionSet.current.runs.map(({ tables }) => tables.map(({ placed }) => placed.meta.entries)),
     [[3000]],
   );
-  for (const key of keys) assert.equal(valueUnder(engine, keyOf(key, bucketOf(key))), `value of ${key}`);
+  for (const key of keys) assert.equal(readValue(engine, keyOf(key, bucketOf(key))), `value of ${key}`);
 });

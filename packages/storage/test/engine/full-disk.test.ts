@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const OPTIONS = {
   reserveBytes: 64 * 1024,
@@ -37,7 +37,7 @@ async function fill(world: World, engine: Engine): Promise<number> {
 async function filled(): Promise<{ world: World; engine: Engine; written: number }> {
   const world = new World();
   const engine = await world.open(OPTIONS);
-  engine.forgets(() => ({ horizon: Number.MAX_SAFE_INTEGER, wallMs: 0 }));
+  engine.setPurgeRule(() => ({ horizon: Number.MAX_SAFE_INTEGER, wallMs: 0 }));
   world.disk.capacityBytes = world.disk.usedBytes() + 200 * 1024;
   const written = await fill(world, engine);
   assert.ok(written > 100, `${written} written`);
@@ -47,15 +47,15 @@ async function filled(): Promise<{ world: World; engine: Engine; written: number
 test('a full disk refuses writes but serves reads, and writes resume when space is freed', async () => {
   const { world, engine, written } = await filled();
   assert.throws(() => put(engine, keyOf('new'), recordOf(5000, 'x')), { name: 'Refusal', code: 'disk-full' });
-  for (let n = 0; n < written; n += 1) assert.equal(valueUnder(engine, `key ${n}`)?.split(':')[0], String(n));
+  for (let n = 0; n < written; n += 1) assert.equal(readValue(engine, `key ${n}`)?.split(':')[0], String(n));
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   await world.scheduler.runFor(3000);
   put(engine, keyOf('new'), recordOf(5001, 'x'));
   engine.commitNow();
   world.restart('dropped');
   const again = await world.open(OPTIONS);
-  assert.equal(valueUnder(again, 'new'), 'x');
-  for (let n = 0; n < written; n += 1) assert.equal(valueUnder(again, `key ${n}`)?.split(':')[0], String(n));
+  assert.equal(readValue(again, 'new'), 'x');
+  for (let n = 0; n < written; n += 1) assert.equal(readValue(again, `key ${n}`)?.split(':')[0], String(n));
 });
 
 test('on a full disk, the reserve suffices for deletes and compactions to free space', async () => {
@@ -72,11 +72,11 @@ test('on a full disk, the reserve suffices for deletes and compactions to free s
   engine.commitNow();
   world.restart('dropped');
   const again = await world.open(OPTIONS);
-  assert.equal(valueUnder(again, 'new'), 'x');
+  assert.equal(readValue(again, 'new'), 'x');
   // The last write may have been acknowledged in the same event-loop turn in which the disk became full.
-  let values = valueUnder(again, `key ${written}`) === undefined ? 1 : 2;
+  let values = readValue(again, `key ${written}`) === undefined ? 1 : 2;
   for (let n = 0; n < written; n += 1) {
-    assert.equal(valueUnder(again, `key ${n}`)?.split(':')[0], kept(n) ? String(n) : undefined);
+    assert.equal(readValue(again, `key ${n}`)?.split(':')[0], kept(n) ? String(n) : undefined);
     if (kept(n)) values += 1;
   }
   assert.equal(again.valueCount(0), values);
@@ -108,7 +108,7 @@ test('if the disk fills up while the reserve file is being recreated, the file i
   world.disk.capacityBytes = world.disk.usedBytes();
   put(engine, keyOf('key 1'), recordOf(50_000));
   engine.commitNow();
-  assert.equal(valueUnder(engine, 'key 1'), undefined);
+  assert.equal(readValue(engine, 'key 1'), undefined);
   assert.equal(engine.durableBatch, engine.openBatch - 1);
   assert.equal(reserve(), 0);
 });

@@ -5,8 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EngineRun } from '../support/engine-run.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { EngineModelRun } from '../support/engine-model-run.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const SEEDS = 16 * Number(process.env['TORC_ROUNDS'] ?? 1);
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? 1);
@@ -14,7 +14,7 @@ const FIRST_SEED = Number(process.env['TORC_SEED'] ?? 1);
 test('random operations and restarts match a map in records, order, counts and snapshots', async () => {
   const reached = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
-    const run = new EngineRun(seed);
+    const run = new EngineModelRun(seed);
     try {
       await run.go(6);
     } catch (error) {
@@ -38,14 +38,14 @@ test('random operations and restarts match a map in records, order, counts and s
 
 test('many quick restarts do not accumulate log segments without bound', async () => {
   const world = new World();
-  for (let life = 0; life < 100; life += 1) {
+  for (let incarnation = 0; incarnation < 100; incarnation += 1) {
     const engine = await world.open();
-    put(engine, keyOf('a'), recordOf(life + 1, String(life)));
+    put(engine, keyOf('a'), recordOf(incarnation + 1, String(incarnation)));
     await world.scheduler.runFor(50);
-    world.restart('dropped', String(life));
+    world.restart('dropped', String(incarnation));
   }
   assert.ok(world.names().length < 75, world.names().join(' '));
-  assert.equal(valueUnder(await world.open(), 'a'), '99');
+  assert.equal(readValue(await world.open(), 'a'), '99');
 });
 
 test('taking a snapshot during a thread-pool sync makes the pending batch durable', async () => {
@@ -61,13 +61,13 @@ test('taking a snapshot during a thread-pool sync makes the pending batch durabl
   const cursor = snapshot.cursor();
   assert.equal(cursor.seek(new Uint8Array(0), 0, 0), 1);
   world.restart('dropped');
-  assert.equal(valueUnder(await world.open(), 'a'), 'new');
+  assert.equal(readValue(await world.open(), 'a'), 'new');
 });
 
 test('expired values above the horizon are not compacted repeatedly', async () => {
   const world = new World();
   const engine = await world.open({ tierRuns: 2 });
-  engine.forgets(() => ({ horizon: 5, wallMs: world.clock.wallMs() }));
+  engine.setPurgeRule(() => ({ horizon: 5, wallMs: world.clock.wallMs() }));
   const soon = world.clock.wallMs() + 10;
   for (let round = 0; round < 2; round += 1) {
     for (let n = 0; n < 10; n += 1) put(engine, keyOf(`key ${n}`), recordOf(10 * round + n + 1, 'v', soon));
@@ -87,7 +87,7 @@ test('with 8 memtables of unflushed data, writes are refused without effect but 
   const { operations } = world.disk;
   assert.throws(() => put(engine, keyOf('b'), recordOf(2, 'y')), { name: 'Refusal', code: 'memory-full' });
   assert.equal(world.disk.operations, operations);
-  assert.equal(valueUnder(engine, 'b'), undefined);
+  assert.equal(readValue(engine, 'b'), undefined);
   put(engine, keyOf('a'), recordOf(3));
-  assert.equal(valueUnder(engine, 'a'), undefined);
+  assert.equal(readValue(engine, 'a'), undefined);
 });

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Engine } from '../../src/engine.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const SETTINGS = { memoryBytes: 8 << 20, memtableBytes: 48 * 1024, tableBytes: 1 << 20, blockBytes: 1024 };
 const PART = 2000;
@@ -26,7 +26,7 @@ test('inserting new keys needs few block lookups and little compaction as the st
     for (let n = 0; n < PART; n += 1) {
       put(engine, keyOf(`key ${part * PART + n}`), recordOf(part * PART + n + 1, 'a value'));
       if (n % 100 === 99) await world.scheduler.runFor(5);
-      runs = Math.max(runs, engine.parts.shelf.current.runs.length);
+      runs = Math.max(runs, engine.parts.versionSet.current.runs.length);
     }
     blocks.push((asked(engine) - before) / PART);
     await world.scheduler.settle(engine.compact());
@@ -36,7 +36,7 @@ test('inserting new keys needs few block lookups and little compaction as the st
   assert.ok(runs >= 4, `only ${runs} runs: nothing is shown`);
   assert.ok(Math.max(...blocks) < 0.2, `blocks asked for a new key: ${blocks.join(' ')}`);
   assert.ok(again < 1.5, `on average ${again} times as much was written by compactions as by flushes`);
-  for (let n = 0; n < 10 * PART; n += 997) assert.equal(valueUnder(engine, `key ${n}`), 'a value');
+  for (let n = 0; n < 10 * PART; n += 997) assert.equal(readValue(engine, `key ${n}`), 'a value');
 });
 
 test('after a restart, keys of both old and newly flushed tables are found', async () => {
@@ -49,11 +49,11 @@ test('after a restart, keys of both old and newly flushed tables are found', asy
   const engine = await world.open(SETTINGS);
   for (let n = 0; n < PART; n += 1) put(engine, keyOf(`more ${n}`), recordOf(PART + n + 1, 'new'));
   await world.scheduler.settle(engine.flush());
-  const { current } = engine.parts.shelf;
-  assert.deepEqual([current.runs.length, current.unknownRuns.length], [2, 1]);
+  const { current } = engine.parts.versionSet;
+  assert.deepEqual([current.runs.length, current.unfilteredRuns.length], [2, 1]);
   for (let n = 0; n < PART; n += 7) {
     assert.deepEqual(
-      [`key ${n}`, `more ${n}`, `none ${n}`].map((key) => valueUnder(engine, key)),
+      [`key ${n}`, `more ${n}`, `none ${n}`].map((key) => readValue(engine, key)),
       ['old', 'new', undefined],
     );
   }
@@ -67,7 +67,7 @@ test('keys in tables and in a frozen memtable are found right after a lookup of 
   put(engine, keyOf('frozen'), recordOf(2, 'two'));
   const flushed = engine.flush();
   assert.equal(engine.parts.memtables.frozen.length, 1);
-  const values = ['none', 'none', 'frozen', 'none', 'in a table'].map((key) => valueUnder(engine, key));
+  const values = ['none', 'none', 'frozen', 'none', 'in a table'].map((key) => readValue(engine, key));
   assert.deepEqual(values, [undefined, undefined, 'two', undefined, 'one']);
   await world.scheduler.settle(flushed);
 });

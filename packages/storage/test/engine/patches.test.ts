@@ -13,9 +13,9 @@ import { AT_ENTRY } from '../../src/cursor.ts';
 import { fsckDirectory } from '../../src/inspect/fsck.ts';
 import { inspectLog } from '../../src/inspect/log-report.ts';
 import { KEY_PREFIX_BYTES } from '../../src/key.ts';
-import { worldWith } from '../support/directory.ts';
-import { type Model, PatchStory } from '../support/patch-story.ts';
-import { keyOf, put, recordOf, recordUnder, type World } from '../support/world.ts';
+import { worldFromFixture } from '../support/directory.ts';
+import { type RecordModel, PatchScenario } from '../support/patch-scenario.ts';
+import { keyOf, put, recordOf, readRecord, type World } from '../support/world.ts';
 
 /** Returns the format versions of the newest log segment and manifest. */
 function versionsOf({ disk }: World, directory = ''): [log: number, manifest: number] {
@@ -30,7 +30,7 @@ function versionsOf({ disk }: World, directory = ''): [log: number, manifest: nu
 test('a refused batch is undone from the log or from saved records, across flushes and restarts', async () => {
   let [fromLog, refusals] = [0, 0];
   for (let seed = 1; seed <= 8; seed += 1) {
-    const story = await new PatchStory(seed).open();
+    const story = await new PatchScenario(seed).open();
     const { random, world } = story;
     for (let round = 0; round < 3; round += 1) {
       for (let batch = random.below(25); batch >= 0; batch -= 1) {
@@ -61,7 +61,7 @@ test('a refused batch is undone from the log or from saved records, across flush
 });
 
 test('a refused batch is undone from saved records while disk space is low', async () => {
-  const story = await new PatchStory(1).open();
+  const story = await new PatchScenario(1).open();
   story.change(30);
   story.engine.commitNow();
   const before = new Map(story.model);
@@ -75,12 +75,12 @@ test('a refused batch is undone from saved records while disk space is low', asy
 });
 
 test('a snapshot does not see later patches', async () => {
-  const story = await new PatchStory(2).open();
+  const story = await new PatchScenario(2).open();
   story.change(60);
   const snapshot = story.engine.snapshots.take();
   const before = new Map(story.model);
   story.change(60);
-  const seen: Model = new Map();
+  const seen: RecordModel = new Map();
   const cursor = snapshot.cursor();
   for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === AT_ENTRY; code = cursor.next()) {
     const name = String.fromCharCode(...cursor.keyBytes.subarray(cursor.keyStart + KEY_PREFIX_BYTES, cursor.keyEnd));
@@ -93,7 +93,7 @@ test('a snapshot does not see later patches', async () => {
 test('a crash at any disk operation leaves whole batches, and typed records only in files of version 3', async () => {
   let isOver = false;
   for (let operation = 1; !isOver; operation += 1) {
-    const story = await new PatchStory(3).open({ segmentBytes: 1500 });
+    const story = await new PatchScenario(3).open({ segmentBytes: 1500 });
     const { world } = story;
     world.disk.armCrash({
       operation: world.disk.operations + operation,
@@ -122,7 +122,7 @@ test('a crash at any disk operation leaves whole batches, and typed records only
 });
 
 test('a directory keeps format version 2 until its first typed record, and version 3 from then on', async () => {
-  const story = await new PatchStory(4).open();
+  const story = await new PatchScenario(4).open();
   const { world } = story;
   put(story.engine, keyOf('string'), recordOf(1, 'value'));
   await world.scheduler.settle(story.engine.flush());
@@ -143,7 +143,7 @@ test('a directory keeps format version 2 until its first typed record, and versi
 });
 
 test('the first typed record is refused if there is no disk space for a segment of format version 3', async () => {
-  const story = await new PatchStory(5).open({ aheadBytes: 2000 });
+  const story = await new PatchScenario(5).open({ aheadBytes: 2000 });
   const { engine, world } = story;
   put(engine, keyOf('string'), recordOf(1, 'value'));
   engine.commitNow();
@@ -151,11 +151,11 @@ test('the first typed record is refused if there is no disk space for a segment 
   story.changeKey('key 0');
   engine.commitNow();
   assert.match(story.events.lines.at(-1) as string, /^refused/);
-  assert.equal(recordUnder(engine, keyOf('key 0')), undefined);
+  assert.equal(readRecord(engine, keyOf('key 0')), undefined);
 });
 
 test('a salvage skips the patches whose base was lost, and keeps the last complete version', async () => {
-  const story = await new PatchStory(7).open({ segmentBytes: 1 << 20 });
+  const story = await new PatchScenario(7).open({ segmentBytes: 1 << 20 });
   const { engine, world } = story;
   const ends: number[] = [];
   const versions = Array.from({ length: 6 }, () => {
@@ -173,7 +173,7 @@ test('a salvage skips the patches whose base was lost, and keeps the last comple
 });
 
 test('a directory with patches, as release 0.2 wrote it, passes fsck and opens', async () => {
-  const world = worldWith('patches');
+  const world = worldFromFixture('patches');
   assert.deepEqual(fsckDirectory(world.disk, new SimCompressor()).errors, []);
   const { whole, parts, malformed, entries } = inspectLog(world.disk, 2, { entries: 4 });
   assert.deepEqual([whole, parts, malformed], [2, 2, []]);
@@ -184,11 +184,11 @@ test('a directory with patches, as release 0.2 wrote it, passes fsck and opens',
   const engine = await world.open();
   const value = Uint8Array.from('jello!', (letter) => letter.charCodeAt(0));
   const dot = { actor: 1, stamp: 0x75cd78800005 };
-  assert.deepEqual(structuredClone(recordUnder(engine, keyOf('head'))), {
+  assert.deepEqual(structuredClone(readRecord(engine, keyOf('head'))), {
     vector: [{ actor: 1, since: 0x75cd78800001, upto: dot.stamp }],
     siblings: [{ dot, type: 2, firstStamp: 0x75cd78800004, value }],
   });
-  assert.deepEqual(structuredClone(recordUnder(engine, keyOf('page'))), {
+  assert.deepEqual(structuredClone(readRecord(engine, keyOf('page'))), {
     vector: [{ actor: 1, since: dot.stamp, upto: dot.stamp }],
     siblings: [{ dot, type: 6, value }],
   });

@@ -5,25 +5,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { delayMs, pressureOf, type Backlog } from '../../src/background/pressure.ts';
+import { writeDelayMs, writePressureOf, type Backlog } from '../../src/background/pressure.ts';
 import { keyOf, put, recordOf, World } from '../support/world.ts';
 
 const NOTHING: Backlog = { unflushedBytes: 0, memtableBytes: 1000, runs: 0, flushBytesPerSecond: 1e6 };
 
 test('the write delay is 0 without a backlog, rises smoothly with it, and is at most 500 ms', () => {
   for (const unflushedBytes of [0, 500, 1000, 2000]) {
-    assert.equal(delayMs(100_000, { ...NOTHING, unflushedBytes }), 0);
+    assert.equal(writeDelayMs(100_000, { ...NOTHING, unflushedBytes }), 0);
   }
-  for (let runs = 0; runs <= 16; runs += 1) assert.equal(delayMs(100_000, { ...NOTHING, runs }), 0);
+  for (let runs = 0; runs <= 16; runs += 1) assert.equal(writeDelayMs(100_000, { ...NOTHING, runs }), 0);
   for (const bytes of [1, 1000, 100_000, 1e9]) {
     let [before, pressure] = [-1, -1];
     for (let unflushedBytes = 2001; unflushedBytes < 20_000; unflushedBytes += 7) {
       const backlog = { ...NOTHING, unflushedBytes };
-      const delay = delayMs(bytes, backlog);
+      const delay = writeDelayMs(bytes, backlog);
       assert.ok(Number.isFinite(delay) && delay >= before && delay <= 500, `${delay} after ${before}`);
-      assert.ok(pressureOf(backlog) >= pressure && pressureOf(backlog) <= 1);
-      if (pressure >= 0) assert.ok(pressureOf(backlog) - pressure < 0.01, 'no jump');
-      [before, pressure] = [delay, pressureOf(backlog)];
+      assert.ok(writePressureOf(backlog) >= pressure && writePressureOf(backlog) <= 1);
+      if (pressure >= 0) assert.ok(writePressureOf(backlog) - pressure < 0.01, 'no jump');
+      [before, pressure] = [delay, writePressureOf(backlog)];
     }
   }
 });
@@ -32,24 +32,24 @@ test('slow flushes delay writers without refusing them, and memory stays bounded
   const memtableBytes = 64 * 1024;
   const world = new World({ jobMs: [30, 30] });
   const engine = await world.open({ memtableBytes, segmentBytes: 16 * 1024, codec: 0 });
-  let most = 0;
+  let max = 0;
   // Each writer waits until its write is durable, as clients do.
   for (let n = 0; n < 300; n += 1) {
     const batch = engine.openBatch;
     for (let k = 0; k < 8; k += 1) put(engine, keyOf(`key ${n} ${k}`), recordOf(8 * n + k + 1, 'v'.repeat(2000)));
     await world.scheduler.runUntil(() => engine.durableBatch >= batch, 60_000);
     assert.ok(engine.durableBatch >= batch, 'no writer waits for ever');
-    most = Math.max(most, engine.parts.memtables.usedBytes);
+    max = Math.max(max, engine.parts.memtables.usedBytes);
   }
   assert.ok((world.probe.counts.get('batch-delayed') ?? 0) > 0, 'writers were slowed');
-  assert.ok(most < 8 * memtableBytes, `${most} bytes not flushed`);
+  assert.ok(max < 8 * memtableBytes, `${max} bytes not flushed`);
 });
 
 test('unflushed data stays bounded by refusing writes when commits bypass the write delay', async () => {
   const memtableBytes = 64 * 1024;
   const world = new World({ jobMs: [3000, 3000] });
   const engine = await world.open({ memtableBytes, segmentBytes: 16 * 1024, codec: 0 });
-  let [most, refused] = [0, 0];
+  let [max, refused] = [0, 0];
   for (let n = 0; n < 1500; n += 1) {
     try {
       put(engine, keyOf(`key ${n}`), recordOf(n + 1, 'v'.repeat(1000)));
@@ -59,12 +59,9 @@ test('unflushed data stays bounded by refusing writes when commits bypass the wr
     }
     engine.commitNow();
     await Promise.resolve();
-    most = Math.max(most, engine.parts.memtables.usedBytes);
+    max = Math.max(max, engine.parts.memtables.usedBytes);
   }
-  assert.ok(
-    most < 9 * memtableBytes && refused > 0,
-    `${most / memtableBytes} memtables not flushed, ${refused} refused`,
-  );
+  assert.ok(max < 9 * memtableBytes && refused > 0, `${max / memtableBytes} memtables not flushed, ${refused} refused`);
   await world.scheduler.runFor(60_000);
   put(engine, keyOf('later'), recordOf(9999, 'x'));
 });

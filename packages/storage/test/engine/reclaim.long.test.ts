@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
 import type { CompactionStatus } from '../../src/background/manual-compaction.ts';
-import { REMOVES_VALUE } from '../../src/commit-log/entry.ts';
+import { KEY_COUNT_DECREMENT } from '../../src/commit-log/entry.ts';
 import type { Engine } from '../../src/engine.ts';
 import { RecordView } from '../../src/read/record-view.ts';
-import { sumOf } from '../../src/version/version.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { sumTableMeta } from '../../src/version/version.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const KIB = 1024;
 const MINUTE_MS = 60_000;
@@ -34,7 +34,7 @@ class Store {
 
   async open(): Promise<this> {
     this.engine = await this.world.open(SIZES);
-    this.engine.forgets(() => ({ horizon: this.keepsTombstones ? 0 : this.#stamp, wallMs: 0 }));
+    this.engine.setPurgeRule(() => ({ horizon: this.keepsTombstones ? 0 : this.#stamp, wallMs: 0 }));
     return this;
   }
 
@@ -61,7 +61,7 @@ class Store {
       view.assume(engine.memtable.find(key), bytes.length);
       const ref = engine.stage(key, view, bytes.length, false);
       engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
-      engine.publish(ref, key, view, REMOVES_VALUE);
+      engine.publish(ref, key, view, KEY_COUNT_DECREMENT);
     }
   }
 
@@ -101,7 +101,7 @@ for (const [where, count] of [
       assert.ok(store.diskBytes > count * LARGE.length);
       await store.wait(MINUTE_MS);
       store.requireAtMost(100 * KIB);
-      assert.equal(valueUnder(store.engine, 'large 7'), undefined);
+      assert.equal(readValue(store.engine, 'large 7'), undefined);
     });
   }
 }
@@ -115,12 +115,12 @@ test('a few deleted large values among many small ones are freed, although their
   await store.write('large', 100);
   await store.wait(MINUTE_MS);
   store.requireAtMost(500 * KIB);
-  const tables = store.engine.parts.shelf.current.runs.flatMap((run) => run.tables);
+  const tables = store.engine.parts.versionSet.current.runs.flatMap((run) => run.tables);
   assert.equal(
-    sumOf(tables, (meta) => meta.tombstones),
+    sumTableMeta(tables, (meta) => meta.tombstones),
     100,
   );
-  assert.equal(valueUnder(store.engine, 'small 7'), 'v');
+  assert.equal(readValue(store.engine, 'small 7'), 'v');
 });
 
 test('large values that are overwritten by small ones are freed', async () => {
@@ -158,7 +158,7 @@ test('under a steady load of short-lived values, the tables of a follower stay b
     await store.write(`second ${second}`, 8, value);
     if (second >= 15) store.deleteAsFollower(`second ${second - 15}`, 8);
     await store.wait(995);
-    peakBytes = Math.max(peakBytes, store.engine.parts.shelf.liveBytes);
+    peakBytes = Math.max(peakBytes, store.engine.parts.versionSet.liveBytes);
   }
   const liveBytes = 5000 * 670 + 15 * 8 * value.length;
   assert.ok(peakBytes < 1.8 * liveBytes, `${peakBytes} bytes of tables for ${liveBytes} live ones`);
@@ -174,7 +174,7 @@ test('a manual compaction frees garbage that is below every threshold', async ()
   const { state, bytesBefore, bytes, remainingBytes } = await store.compact();
   assert.deepEqual([state, remainingBytes], ['done', 0]);
   assert.ok(bytesBefore - bytes >= 120 * LARGE.length, `from ${bytesBefore} to ${bytes} bytes`);
-  assert.equal(valueUnder(store.engine, 'large 120'), LARGE);
+  assert.equal(readValue(store.engine, 'large 120'), LARGE);
 });
 
 test('a manual compaction drops tombstones at the bottom once the horizon has passed them', async () => {
@@ -182,7 +182,8 @@ test('a manual compaction drops tombstones at the bottom once the horizon has pa
   store.keepsTombstones = true;
   await store.write('key', 100, 'v');
   await store.write('key', 10);
-  const entries = (): number | undefined => store.engine.parts.shelf.current.runs[0]?.tables[0]?.placed.meta.entries;
+  const entries = (): number | undefined =>
+    store.engine.parts.versionSet.current.runs[0]?.tables[0]?.placed.meta.entries;
   await store.compact();
   assert.equal(entries(), 100);
   store.keepsTombstones = false;

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Engine } from '../../src/engine.ts';
-import { STATE_ACTOR, STATE_BOOT } from '../../src/state-names.ts';
-import { worldWith } from '../support/directory.ts';
-import { keyOf, put, recordOf, recordUnder, valueUnder } from '../support/world.ts';
+import { STATE_ACTOR_ID, STATE_BOOT_COUNT } from '../../src/state-variable-ids.ts';
+import { worldFromFixture } from '../support/directory.ts';
+import { keyOf, put, recordOf, readRecord, readValue } from '../support/world.ts';
 
 /** The fixture's SSTable has `BIG_KEYS` keys with values of `BIG_BYTES` bytes. */
 const BIG_KEYS = 27;
@@ -17,7 +17,7 @@ const TIMED_UNTIL_MS = 4_000_000_000_000;
 
 function check(engine: Engine): void {
   const values = Object.fromEntries(
-    ['early', 'changed', 'deleted', 'counted', 'timed', 'gone', 'last'].map((key) => [key, valueUnder(engine, key)]),
+    ['early', 'changed', 'deleted', 'counted', 'timed', 'gone', 'last'].map((key) => [key, readValue(engine, key)]),
   );
   assert.deepEqual(values, {
     early: '1',
@@ -28,18 +28,18 @@ function check(engine: Engine): void {
     gone: undefined,
     last: '1',
   });
-  assert.equal(recordUnder(engine, keyOf('timed'))?.siblings[0]?.expiresAtMs, TIMED_UNTIL_MS);
-  assert.equal(valueUnder(engine, keyOf('other', 1)), 'bucket');
+  assert.equal(readRecord(engine, keyOf('timed'))?.siblings[0]?.expiresAtMs, TIMED_UNTIL_MS);
+  assert.equal(readValue(engine, keyOf('other', 1)), 'bucket');
   for (let n = 1; n <= BIG_KEYS; n += 1) {
-    assert.equal(valueUnder(engine, `big:${n}`), 'x'.repeat(BIG_BYTES), `big:${n}`);
+    assert.equal(readValue(engine, `big:${n}`), 'x'.repeat(BIG_BYTES), `big:${n}`);
   }
   assert.deepEqual([engine.valueCount(0), engine.valueCount(1)], [BIG_KEYS + 5, 1]);
-  assert.deepEqual([engine.state(STATE_ACTOR), engine.state(STATE_BOOT)], [1, 1]);
+  assert.deepEqual([engine.state(STATE_ACTOR_ID), engine.state(STATE_BOOT_COUNT)], [1, 1]);
 }
 
 for (const how of ['stopped', 'killed']) {
   test(`a directory that release ec3adf9 left when ${how} opens with all data, also after new writes`, async () => {
-    const world = worldWith(`ec3adf9/${how}`);
+    const world = worldFromFixture(`ec3adf9/${how}`);
     const first = await world.open();
     check(first);
     assert.deepEqual([first.recovery.tables, first.recovery.cutBytes, first.recovery.gaps], [1, 0, []]);
@@ -54,6 +54,6 @@ for (const how of ['stopped', 'killed']) {
     world.restart('dropped');
     const third = await world.open();
     check(third);
-    assert.equal(valueUnder(third, keyOf('written', 3)), 'later');
+    assert.equal(readValue(third, keyOf('written', 3)), 'later');
   });
 }

@@ -7,17 +7,17 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { HASH } from '@torc/base/record/value-type';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimRandom } from '@torc/sim/random';
-import { typedRecord } from '@torc/testkit/patches';
+import { collectionRecord } from '@torc/testkit/patches';
 import { readFileHeader } from '../../src/commit-log/log-reader.ts';
 import { manifestName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineKey, KeyRange } from '../../src/key.ts';
 import { tableNumbers } from '../../src/sstable/names.ts';
-import { hasTableBytes, RangeExport } from '../../src/transfer/range-export.ts';
+import { hasMinTableBytes, RangeExport } from '../../src/transfer/range-export.ts';
 import { isEmptyRange, RangeImport } from '../../src/transfer/range-import.ts';
-import { decodeSlice } from '../../src/jobs/slice.ts';
-import { SliceRooms } from '../../src/transfer/slice-rooms.ts';
-import { keyOf, put, recordOf, recordUnder, valueUnder, World } from '../support/world.ts';
+import { decodeSlice } from '../../src/jobs/transfer-slice.ts';
+import { SliceBufferPool } from '../../src/transfer/slice-buffer-pool.ts';
+import { keyOf, put, recordOf, readRecord, readValue, World } from '../support/world.ts';
 
 const TINY = { memtableBytes: 8 * 1024, tableBytes: 2048, blockBytes: 256, tierRuns: 3 };
 const KEYS = [0, 1, 2].flatMap((bucket) => Array.from({ length: 200 }, (_, n) => keyOf(`key ${n}`, bucket)));
@@ -62,7 +62,7 @@ async function slicesOf({ engine, world }: { world: World; engine: Engine }, ran
 
 async function taken(engine: Engine, slices: readonly Uint8Array[], range = RANGE): Promise<RangeImport> {
   const intake = new RangeImport(engine, range);
-  const rooms = new SliceRooms();
+  const rooms = new SliceBufferPool();
   for (const [at, slice] of slices.entries()) {
     const held = at % 3 === 2 ? slice : rooms.hold(slice);
     assert.equal(await intake.take(held), at === slices.length - 1);
@@ -77,13 +77,9 @@ async function imported(engine: Engine, slices: readonly Uint8Array[], range = R
 
 function assertEqual(to: Engine, from: Engine, when: string): void {
   for (const key of KEYS) {
-    assert.deepEqual(
-      recordUnder(to, fresh(key)),
-      INSIDE.includes(key) ? recordUnder(from, fresh(key)) : undefined,
-      when,
-    );
+    assert.deepEqual(readRecord(to, fresh(key)), INSIDE.includes(key) ? readRecord(from, fresh(key)) : undefined, when);
   }
-  assert.equal(to.valueCount(1), INSIDE.filter((key) => valueUnder(from, fresh(key)) !== undefined).length, when);
+  assert.equal(to.valueCount(1), INSIDE.filter((key) => readValue(from, fresh(key)) !== undefined).length, when);
 }
 
 function tableFiles(world: World): string[] {
@@ -97,9 +93,9 @@ test('an imported range matches the source, lands in the bottom run and survives
     const engine = await world.open(TINY);
     assert.equal(await world.scheduler.settle(imported(engine, await slicesOf(from))), true);
     assertEqual(engine, from.engine, `seed ${seed}`);
-    const ranks = engine.parts.shelf.current.runs.map(({ rank }) => rank);
+    const ranks = engine.parts.versionSet.current.runs.map(({ rank }) => rank);
     assert.deepEqual(ranks, [0]);
-    const key = INSIDE.find((one) => valueUnder(engine, fresh(one)) !== undefined) ?? keyOf('');
+    const key = INSIDE.find((one) => readValue(engine, fresh(one)) !== undefined) ?? keyOf('');
     for (const one of [engine, from.engine]) put(one, fresh(key), recordOf(2000, 'replaced'));
     await world.turn();
     world.restart('dropped');
@@ -116,7 +112,7 @@ test('an imported range that overlaps a bottom table gets its own sorted run', a
   const middle = rangeOf(0x60, 0x90);
   await world.scheduler.settle(engine.dropRanges([{ range: middle, isDue: () => true }]));
   assert.equal(await world.scheduler.settle(imported(engine, await slicesOf(from, middle), middle)), true);
-  assert.equal(engine.parts.shelf.current.runs.length, 2);
+  assert.equal(engine.parts.versionSet.current.runs.length, 2);
   assertEqual(engine, from.engine, 'both runs');
 });
 
@@ -175,7 +171,7 @@ test('a flipped bit, keys outside the range or a full disk fail the import, and 
 
 test('hasMinTableBytes reports whether the table blocks of a range reach a given size', async () => {
   const snapshot = (await sender(5)).engine.snapshots.take();
-  const has = (range: KeyRange): boolean => hasTableBytes(snapshot, range, new SimCompressor(), 3000);
+  const has = (range: KeyRange): boolean => hasMinTableBytes(snapshot, range, new SimCompressor(), 3000);
   assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);
 });
 
@@ -188,7 +184,7 @@ test('an import with a typed record raises the format version of the manifest', 
   const [from, to] = [new World(), new World()];
   const source = { world: from, engine: await from.open(TINY) };
   const engine = await to.open(TINY);
-  const records = [recordOf(10, 'string'), typedRecord(HASH, 10, Uint8Array.of(1))];
+  const records = [recordOf(10, 'string'), collectionRecord(HASH, 10, Uint8Array.of(1))];
   for (const [at, record] of records.entries()) {
     const key = KEYS.find(({ bucket, position }) => bucket === 1 && position >>> 30 === at) as EngineKey;
     const range = rangeOf(0x40 * at, 0x40 * (at + 1));

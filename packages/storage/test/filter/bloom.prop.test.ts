@@ -8,9 +8,9 @@ import { writeU32 } from '@torc/base/bytes';
 import {
   buildFilter,
   FILTER_TRAILER_BYTES,
-  filterIsSound,
+  isValidFilter,
   filterMayContain,
-  probesFor,
+  probeCountFor,
 } from '../../src/filter/bloom.ts';
 import { keyHash } from '../../src/key-hash.ts';
 
@@ -29,7 +29,7 @@ test('a Bloom filter has no false negatives for any hashes and bits per key', ()
       fc.double({ min: 0.1, max: 60, noNaN: true }),
       (hashes, bits) => {
         const filter = buildFilter(Uint32Array.from(hashes), hashes.length, bits);
-        assert.ok(filterIsSound(filter, 0, filter.length));
+        assert.ok(isValidFilter(filter, 0, filter.length));
         for (const hash of hashes) assert.ok(filterMayContain(filter, 0, filter.length, hash));
       },
     ),
@@ -85,7 +85,7 @@ test('the false positive rate is within 20 % of theory from 1 to 10,000 keys', (
         if (filterMayContain(filter, 0, filter.length, hashOfKey(next++))) wrong += 1;
       }
     }
-    const expected = theory(keys, bits, probesFor(bitsPerKey)) * asked;
+    const expected = theory(keys, bits, probeCountFor(bitsPerKey)) * asked;
     // When few false positives are expected, allow four standard deviations more.
     const slack = 0.2 * expected + (expected < 500 ? 4 * Math.sqrt(expected) + 1 : 0);
     assert.ok(Math.abs(wrong - expected) <= slack, `${keys} keys, ${bitsPerKey} bits: ${wrong}, expected ${expected}`);
@@ -94,7 +94,7 @@ test('the false positive rate is within 20 % of theory from 1 to 10,000 keys', (
 
 test('the number of probes is bits per key times ln 2, clamped to 1 to 30', () => {
   assert.deepEqual(
-    [0.1, 1, 5, 10, 12.3, 100].map((bits) => probesFor(bits)),
+    [0.1, 1, 5, 10, 12.3, 100].map((bits) => probeCountFor(bits)),
     [1, 1, 3, 7, 9, 30],
   );
 });
@@ -111,10 +111,10 @@ test('a filter with an invalid trailer is detected as malformed, and matches eve
   ] as const) {
     const bad = filter.slice();
     writeU32(bad, at, value);
-    assert.equal(filterIsSound(bad, 0, bad.length), false);
+    assert.equal(isValidFilter(bad, 0, bad.length), false);
     assert.equal(filterMayContain(bad, 0, bad.length, 99), true, 'what is not sound says maybe');
   }
-  assert.equal(filterIsSound(filter, 0, filter.length - 1), false);
-  assert.equal(filterIsSound(filter, 0, 8), false);
-  assert.equal(filterIsSound(filter, 0, 0), false);
+  assert.equal(isValidFilter(filter, 0, filter.length - 1), false);
+  assert.equal(isValidFilter(filter, 0, 8), false);
+  assert.equal(isValidFilter(filter, 0, 0), false);
 });

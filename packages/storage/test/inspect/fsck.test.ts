@@ -8,9 +8,17 @@ import { logName, manifestName } from '../../src/commit-log/names.ts';
 import type { Finding } from '../../src/inspect/findings.ts';
 import { fsckDirectory, type FsckReport } from '../../src/inspect/fsck.ts';
 import { tableName } from '../../src/sstable/names.ts';
-import { engineKey } from '../sstable/bench.ts';
-import { worldWith } from '../support/directory.ts';
-import { compressor, Directory, entriesOf, fileBytes, healthy, placed, tamper } from './bench.ts';
+import { engineKey } from '../sstable/table-fixture.ts';
+import { worldFromFixture } from '../support/directory.ts';
+import {
+  compressor,
+  TestDirectory,
+  entriesOf,
+  fileBytes,
+  healthyDirectory,
+  manifestTableOf,
+  tamper,
+} from './directory-fixture.ts';
 
 const CLOSING_MARK_BYTES = 32;
 
@@ -23,7 +31,7 @@ function none(report: FsckReport): void {
 }
 
 test('fsck checks all of a healthy directory, reports no findings and writes nothing', async () => {
-  const directory = await healthy();
+  const directory = await healthyDirectory();
   const { disk } = directory;
   const [before, operations] = [disk.digest(), disk.operations];
   const report = directory.fsck();
@@ -39,8 +47,8 @@ test('fsck checks all of a healthy directory, reports no findings and writes not
 test('fsck reports any flipped byte of a table as an error in that file', async () => {
   const limits = { entries: 9, dataBytes: 1 << 20 };
   for (const settings of [{ codec: 1, blockBytes: 400 }, { filterBitsPerKey: 0 }] as const) {
-    const directory = Directory.make();
-    await directory.append({ put: [placed(directory.writeTable(1, entriesOf(0, 20), { settings, limits }))] });
+    const directory = TestDirectory.make();
+    await directory.append({ put: [manifestTableOf(directory.writeTable(1, entriesOf(0, 20), { settings, limits }))] });
     directory.manifest.close();
     const path = tableName(1);
     const size = fileBytes(directory.disk, path);
@@ -55,9 +63,9 @@ test('fsck reports any flipped byte of a table as an error in that file', async 
 });
 
 test('fsck reports any flipped byte of a manifest or log as an error, except in the closing frame', async () => {
-  const { image } = await healthy();
+  const { image } = await healthyDirectory();
   for (const path of [manifestName(1), logName(4), logName(5)]) {
-    const directory = Directory.from(image);
+    const directory = TestDirectory.from(image);
     const size = fileBytes(directory.disk, path);
     const closes = path !== logName(4);
     for (let offset = 0; offset < size; offset += 1) {
@@ -74,11 +82,11 @@ test('fsck reports any flipped byte of a manifest or log as an error, except in 
 });
 
 test('fsck reports a table, manifest or log segment that is truncated at any length', async () => {
-  const { image } = await healthy();
+  const { image } = await healthyDirectory();
   for (const path of [tableName(2), manifestName(1), logName(4)]) {
-    const size = fileBytes(Directory.from(image).disk, path);
+    const size = fileBytes(TestDirectory.from(image).disk, path);
     for (let cut = 0; cut < size; cut += 7) {
-      const directory = Directory.from(image);
+      const directory = TestDirectory.from(image);
       tamper(directory.disk, path, (file) => file.truncate(cut));
       const { errors, notes } = directory.fsck();
       if (path === manifestName(1)) assert.ok(errors.length + notes.length > 0, `${path} at ${cut}`);
@@ -92,9 +100,9 @@ test('fsck reports a table, manifest or log segment that is truncated at any len
 });
 
 test('fsck reports a missing table, log segment or manifest as an error that names the file', async () => {
-  const { image } = await healthy();
+  const { image } = await healthyDirectory();
   for (const path of [tableName(3), logName(4)]) {
-    const directory = Directory.from(image);
+    const directory = TestDirectory.from(image);
     directory.disk.remove(path);
     const { errors } = directory.fsck();
     assert.deepEqual(
@@ -103,21 +111,21 @@ test('fsck reports a missing table, log segment or manifest as an error that nam
     );
     assert.match(errors[0]?.detail ?? '', /missing/);
   }
-  const directory = Directory.from(image);
+  const directory = TestDirectory.from(image);
   directory.disk.remove(manifestName(1));
   const { errors } = directory.fsck();
   assert.match(brief(errors)[0] ?? '', /^manifest: the directory has tables but no manifest/);
 });
 
 test('fsck reports a log segment whose header does not match its file name', async () => {
-  const directory = Directory.from((await healthy()).image);
+  const directory = TestDirectory.from((await healthyDirectory()).image);
   directory.disk.remove(logName(5));
   directory.disk.link(logName(4), logName(5));
   assert.ok(brief(directory.fsck().errors).some((line) => line.includes('the header belongs to segment 4')));
 });
 
 test('fsck reports a table that does not match its file name or its manifest entry', async () => {
-  const directory = Directory.from((await healthy()).image);
+  const directory = TestDirectory.from((await healthyDirectory()).image);
   directory.disk.rename(tableName(1), tableName(2));
   const { errors } = directory.fsck();
   assert.deepEqual(
@@ -127,9 +135,9 @@ test('fsck reports a table that does not match its file name or its manifest ent
       [tableName(2), 12],
     ],
   );
-  const other = Directory.make();
+  const other = TestDirectory.make();
   const meta = other.writeTable(1, entriesOf(0, 5));
-  await other.append({ put: [placed({ ...meta, entries: 6, lastKey: engineKey('{t}zz') })] });
+  await other.append({ put: [manifestTableOf({ ...meta, entries: 6, lastKey: engineKey('{t}zz') })] });
   assert.deepEqual(brief(other.fsck().errors), [
     `${tableName(1)}: entries: the manifest has 6, but the table has 5`,
     `${tableName(1)}: lastKey: the manifest has 0:"{t}zz", but the table has 0:"{t}000004"`,
@@ -137,7 +145,7 @@ test('fsck reports a table that does not match its file name or its manifest ent
 });
 
 test('fsck reports overlapping tables in a run, useless obsolete ranges and ranges marked as damaged', async () => {
-  const directory = Directory.make();
+  const directory = TestDirectory.make();
   const one = directory.writeTable(1, entriesOf(0, 10));
   const two = directory.writeTable(2, entriesOf(9, 10));
   const three = directory.writeTable(3, entriesOf(50, 10));
@@ -145,9 +153,9 @@ test('fsck reports overlapping tables in a run, useless obsolete ranges and rang
   const marked = { from: engineKey('{t}000052'), to: engineKey('{t}000053') };
   await directory.append({
     put: [
-      placed(one, { holes: [{ from: new Uint8Array(0) }] }),
-      placed(two),
-      placed(three, { holes: [far], damaged: [marked] }),
+      manifestTableOf(one, { holes: [{ from: new Uint8Array(0) }] }),
+      manifestTableOf(two),
+      manifestTableOf(three, { holes: [far], damaged: [marked] }),
     ],
   });
   const { errors, warnings } = directory.fsck();
@@ -160,10 +168,10 @@ test('fsck reports overlapping tables in a run, useless obsolete ranges and rang
 });
 
 test('fsck reports damage in an obsolete key range as a note, not as an error', async () => {
-  const directory = Directory.make();
+  const directory = TestDirectory.make();
   const meta = directory.writeTable(1, entriesOf(0, 100), { settings: { blockBytes: 400 } });
   const repaired = { from: new Uint8Array(0), to: engineKey('{t}000050') };
-  await directory.append({ put: [placed(meta, { holes: [repaired], damaged: [repaired] })] });
+  await directory.append({ put: [manifestTableOf(meta, { holes: [repaired], damaged: [repaired] })] });
   directory.disk.flipBit(tableName(1), 100, 0);
   const { errors, warnings, notes } = directory.fsck();
   assert.deepEqual(brief([...errors, ...warnings]), []);
@@ -171,14 +179,14 @@ test('fsck reports damage in an obsolete key range as a note, not as an error', 
 });
 
 test('fsck reports a Bloom filter with false negatives as an error', async () => {
-  const directory = Directory.make();
+  const directory = TestDirectory.make();
   const meta = directory.writeTable(1, entriesOf(0, 10), { settings: { hashKey0: 12345 } });
-  await directory.append({ put: [placed(meta)] });
+  await directory.append({ put: [manifestTableOf(meta)] });
   assert.match(brief(directory.fsck().errors)[0] ?? '', /a Bloom filter rules out a key that is in the table/);
 });
 
 test('fsck reports crash leftovers and unknown files as notes', async () => {
-  const directory = Directory.from((await healthy()).image);
+  const directory = TestDirectory.from((await healthyDirectory()).image);
   const { disk } = directory;
   const known = ['LOCK', 'reserve', 'identity', 'users', 'functions'];
   disk.makeDirectory('checkpoints');
@@ -203,7 +211,7 @@ test('fsck reports crash leftovers and unknown files as notes', async () => {
 });
 
 test('fsck distinguishes an empty directory, a log without its manifest and the legacy format', () => {
-  const directory = Directory.make();
+  const directory = TestDirectory.make();
   directory.disk.remove(manifestName(1));
   assert.match(brief(directory.fsck().notes)[0] ?? '', /no manifest, tables or log/);
   directory.writeLog(1, { firstBatch: 1, previousBytes: 0, batches: 2 });
@@ -213,13 +221,13 @@ test('fsck distinguishes an empty directory, a log without its manifest and the 
     [['manifest: the directory has a log with writes but no manifest'], 1, 2],
   );
   assert.deepEqual(brief(notes), ['log-0000000001: no record of a clean shutdown']);
-  const old = fsckDirectory(worldWith('directory-0/log').disk, compressor);
+  const old = fsckDirectory(worldFromFixture('directory-0/log').disk, compressor);
   assert.deepEqual(old.errors, []);
   assert.ok(brief(old.notes).includes(': no manifest'), brief(old.notes).join());
 });
 
 test('fsck reports a disk read error as a single error', async () => {
-  const directory = Directory.from((await healthy()).image);
+  const directory = TestDirectory.from((await healthyDirectory()).image);
   directory.disk.faults.failNth('read', 30);
   const { errors } = directory.fsck();
   assert.equal(errors.length, 1);

@@ -8,17 +8,17 @@ import { inspectLog } from '../../src/inspect/log-report.ts';
 import { inspectManifest } from '../../src/inspect/manifest-report.ts';
 import { inspectTable } from '../../src/inspect/table-report.ts';
 import { tableName } from '../../src/sstable/names.ts';
-import { randomEntries } from '../sstable/bench.ts';
-import { compressor, Directory, entriesOf, fileBytes, healthy, tamper } from './bench.ts';
+import { randomEntries } from '../sstable/table-fixture.ts';
+import { compressor, TestDirectory, entriesOf, fileBytes, healthyDirectory, tamper } from './directory-fixture.ts';
 
 const OPTIONS = { blocks: 1000, probes: 0, entries: 0 };
 
-function portsOf({ disk, random }: Directory): InspectPorts {
+function portsOf({ disk, random }: TestDirectory): InspectPorts {
   return { disk, compressor, random };
 }
 
 test('inspecting a directory lists its runs, tables, log segments and totals, and writes nothing', async () => {
-  const directory = await healthy();
+  const directory = await healthyDirectory();
   const { disk } = directory;
   const [before, operations] = [disk.digest(), disk.operations];
   const report = inspectDirectory(portsOf(directory), OPTIONS);
@@ -54,7 +54,7 @@ test('inspecting a directory lists its runs, tables, log segments and totals, an
 });
 
 test('a table report gives the codecs, blocks, restart points and first entries', async () => {
-  const directory = await healthy();
+  const directory = await healthyDirectory();
   const one = inspectTable(portsOf(directory), 1, { ...OPTIONS, entries: 10 });
   assert.equal(one.partitions, 3);
   assert.equal(one.data?.blocks, one.meta?.blocks);
@@ -70,7 +70,7 @@ test('a table report gives the codecs, blocks, restart points and first entries'
 });
 
 test('the reported false positive rate of a Bloom filter is within 20 % of theory', () => {
-  const directory = Directory.make();
+  const directory = TestDirectory.make();
   const entries = randomEntries(directory.random.fork('entries'), 20_000);
   for (const [number, bits] of [
     [1, 5],
@@ -87,8 +87,8 @@ test('the reported false positive rate of a Bloom filter is within 20 % of theor
 });
 
 test('a directory with a flipped byte in any file can still be inspected', async () => {
-  const { image } = await healthy();
-  const directory = Directory.from(image);
+  const { image } = await healthyDirectory();
+  const directory = TestDirectory.from(image);
   const ports = portsOf(directory);
   for (const path of [tableName(2), manifestName(1), logName(5)]) {
     const size = fileBytes(directory.disk, path);
@@ -111,7 +111,7 @@ test('a directory with a flipped byte in any file can still be inspected', async
 });
 
 test('log and manifest reports say whether the file ends cleanly closed, complete or torn', async () => {
-  const directory = await healthy();
+  const directory = await healthyDirectory();
   const { disk } = directory;
   assert.equal(inspectManifest(disk, 1).reading?.end, 'closed');
   assert.equal(inspectManifest(disk, 2).problem, 'no such file');

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { StrictBlock } from '../../src/inspect/strict-block.ts';
+import { BlockValidator } from '../../src/inspect/block-validator.ts';
 import { TableCheck } from '../../src/inspect/table-check.ts';
 import { readBlockNow } from '../../src/sstable/block-io.ts';
 import { rangeOfBlock, rangeOfTable, tableBlocks, type TableBlock } from '../../src/sstable/table-blocks.ts';
@@ -14,12 +14,12 @@ import {
   compareKeys,
   compressor,
   openTable,
-  PATH,
+  TABLE_PATH,
   randomEntries,
   SETTINGS,
   World,
   writeTable,
-} from '../sstable/bench.ts';
+} from '../sstable/table-fixture.ts';
 
 const LIMITS = { entries: 40, dataBytes: 1 << 20 };
 
@@ -38,7 +38,7 @@ function make(seed: number, count = 200): { world: World; table: Table; keys: Ui
 }
 
 function keysIn(table: Table, block: TableBlock): Uint8Array[] {
-  const strict = new StrictBlock();
+  const strict = new BlockValidator();
   const keys: Uint8Array[] = [];
   const problem = strict.walk(readBlockNow(table.file, table, block, compressor), () => {
     keys.push(strict.keyBytes.slice(0, strict.keyEnd));
@@ -83,7 +83,7 @@ test('a damaged index block is listed with the key range of its partition, and i
   const indexes = before.filter(({ type }) => type === BLOCK_INDEX);
   assert.ok(indexes.length > 2);
   const broken = indexes[1] as TableBlock;
-  world.disk.flipBit(PATH, broken.offset + 3, 2);
+  world.disk.flipBit(TABLE_PATH, broken.offset + 3, 2);
   const after = [...tableBlocks(table, compressor)];
   const lost = before.filter(({ partition, type }) => partition === broken.partition && type === BLOCK_DATA);
   assert.equal(after.length, before.length - lost.length);
@@ -101,7 +101,7 @@ test('a table check reports exactly the damaged blocks, each with its key range'
   const blocks = [...tableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_DATA);
   const random = new SimRandom(9);
   const broken = blocks.filter(() => random.chance(0.2));
-  for (const { offset, storedBytes } of broken) world.disk.flipBit(PATH, offset + random.below(storedBytes), 1);
+  for (const { offset, storedBytes } of broken) world.disk.flipBit(TABLE_PATH, offset + random.below(storedBytes), 1);
   const check = new TableCheck(table, compressor, SETTINGS);
   for (const bytes of check.steps()) assert.ok(bytes > 0);
   assert.deepEqual(

@@ -3,18 +3,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
-import { applyEdit, emptyContents, fittingEdit } from '../../src/manifest/contents.ts';
+import { applyEdit, emptyContents, applicablePartOf } from '../../src/manifest/contents.ts';
 import type { ManifestContents, VersionEdit } from '../../src/manifest/edit.ts';
-import { EDITS, range, table } from './bench.ts';
+import { SAMPLE_EDITS, range, table } from './manifest-fixture.ts';
 
 const EMPTY = emptyContents({ hashKey0: 1, hashKey1: -2 });
 const all = (edits: readonly VersionEdit[]): ManifestContents =>
   edits.reduce((sum, edit) => applyEdit(sum, edit), EMPTY);
 
 test('edits accumulate without mutating the earlier contents', () => {
-  const before = all(EDITS.slice(0, 2));
+  const before = all(SAMPLE_EDITS.slice(0, 2));
   const copy = structuredClone(before);
-  const after = applyEdit(before, EDITS[2] as VersionEdit);
+  const after = applyEdit(before, SAMPLE_EDITS[2] as VersionEdit);
   assert.deepEqual(before, copy);
   assert.deepEqual([...after.tables.keys()], [3, 4]);
   assert.deepEqual([...after.counts], [[0, 17]]);
@@ -34,7 +34,7 @@ test('an edit with both counts and countChanges applies the changes to the new c
     ]),
   };
   assert.deepEqual(
-    [...applyEdit(all(EDITS), edit).counts],
+    [...applyEdit(all(SAMPLE_EDITS), edit).counts],
     [
       [0, 5],
       [1, 4],
@@ -65,15 +65,15 @@ const REFUSED: readonly (readonly [string, VersionEdit])[] = [
 
 for (const [what, edit] of REFUSED) {
   test(`an edit is rejected if ${what}`, () => {
-    assert.throws(() => applyEdit(all(EDITS), edit), InvariantError);
-    assert.throws(() => applyEdit(all(EDITS), edit, (detail) => new RangeError(detail)), RangeError);
+    assert.throws(() => applyEdit(all(SAMPLE_EDITS), edit), InvariantError);
+    assert.throws(() => applyEdit(all(SAMPLE_EDITS), edit, (detail) => new RangeError(detail)), RangeError);
   });
 }
 
 test('after a lost edit, only the consistent parts of a later edit are applied', () => {
-  const contents = all(EDITS);
+  const contents = all(SAMPLE_EDITS);
   const edit = { put: [table(30)], removed: [5, 77], logFloor: 1, nextTable: 2 };
-  const after = applyEdit(contents, fittingEdit(contents, edit));
+  const after = applyEdit(contents, applicablePartOf(contents, edit));
   assert.deepEqual([...after.tables.keys()], [9, 30]);
   assert.deepEqual([after.logFloor, after.nextTable], [4, 31]);
 });

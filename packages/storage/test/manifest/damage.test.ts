@@ -6,14 +6,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import type { DiskImage } from '@torc/sim/disk/disk';
-import { FRAME_END, FRAME_ENTRIES, FRAME_HEADER_BYTES, frameBytes, sealFrame } from '../../src/commit-log/frame.ts';
+import {
+  FRAME_TYPE_END,
+  FRAME_TYPE_ENTRIES,
+  FRAME_HEADER_BYTES,
+  frameBytes,
+  sealFrame,
+} from '../../src/commit-log/frame.ts';
 import { LogReader } from '../../src/commit-log/log-reader.ts';
 import { manifestName } from '../../src/commit-log/names.ts';
 import type { ManifestContents } from '../../src/manifest/edit.ts';
 import { readManifest, type ManifestEntry } from '../../src/manifest/read-manifest.ts';
-import { overwrite, tamper } from '../support/log-bench.ts';
+import { overwrite, tamper } from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
-import { appendAll, contentsOf, EDITS, open } from './bench.ts';
+import { appendAll, contentsOf, SAMPLE_EDITS, open } from './manifest-fixture.ts';
 
 const PATH = manifestName(1);
 
@@ -29,7 +35,7 @@ async function make(clean: boolean): Promise<Made> {
   const world = new World();
   const { manifest } = open(world);
   const history = [manifest.contents];
-  for (const edit of EDITS) {
+  for (const edit of SAMPLE_EDITS) {
     await appendAll(world, manifest, [edit]);
     history.push(manifest.contents);
   }
@@ -90,7 +96,7 @@ test('without a closing frame, a flipped byte in the last edit is reported as a 
 test('any flipped byte or truncation of a manifest with only a snapshot is reported as damage', async () => {
   const world = new World();
   const fresh = open(world).manifest;
-  await appendAll(world, fresh, EDITS);
+  await appendAll(world, fresh, SAMPLE_EDITS);
   world.restart('dropped');
   open(world);
   const image = world.disk.snapshot('dropped');
@@ -126,7 +132,7 @@ test('truncation is damage within the snapshot, and after it discards only the i
 });
 
 /** Appends a frame with a valid checksum, but with contents that this release would never write. */
-function withForged({ image, bytes, entries }: Made, payload: readonly number[], type = FRAME_ENTRIES): World {
+function withForged({ image, bytes, entries }: Made, payload: readonly number[], type = FRAME_TYPE_ENTRIES): World {
   const world = World.from(image);
   const { seed } = LogReader.open(world.disk, PATH, 'manifest').header;
   const frame = new Uint8Array(frameBytes(payload.length));
@@ -140,11 +146,11 @@ function withForged({ image, bytes, entries }: Made, payload: readonly number[],
 test('a frame with a valid checksum but a malformed or inconsistent edit is damage, even if it is last', async () => {
   const made = await make(false);
   const forged: readonly (readonly [readonly number[], number, string])[] = [
-    [[99, 1], FRAME_ENTRIES, 'an item of a later release'],
-    [[3, 77], FRAME_ENTRIES, 'a table that does not live is removed'],
-    [[4, 1], FRAME_ENTRIES, 'the log floor goes back'],
-    [[1, 0, 0, 0, 0, 0, 0, 0, 0], FRAME_ENTRIES, 'an edit with a secret'],
-    [[4, 9], FRAME_END, 'a frame of another type'],
+    [[99, 1], FRAME_TYPE_ENTRIES, 'an item of a later release'],
+    [[3, 77], FRAME_TYPE_ENTRIES, 'a table that does not live is removed'],
+    [[4, 1], FRAME_TYPE_ENTRIES, 'the log floor goes back'],
+    [[1, 0, 0, 0, 0, 0, 0, 0, 0], FRAME_TYPE_ENTRIES, 'an edit with a secret'],
+    [[4, 9], FRAME_TYPE_END, 'a frame of another type'],
   ];
   assert.ok(!(outcome(withForged(made, [4, 9])) instanceof DamageError));
   for (const [payload, type, what] of forged) {
@@ -215,17 +221,25 @@ test('a salvage skips a damaged edit and applies the later ones', async () => {
         lastBatch,
       ]),
       // The last edit is followed only by the 32-byte clean-close marker.
-      [[PATH, entry.offset, at === EDITS.length ? end + 32 : end, at + 1, at === EDITS.length ? undefined : at + 1]],
+      [
+        [
+          PATH,
+          entry.offset,
+          at === SAMPLE_EDITS.length ? end + 32 : end,
+          at + 1,
+          at === SAMPLE_EDITS.length ? undefined : at + 1,
+        ],
+      ],
       `edit ${at}`,
     );
-    if (at < EDITS.length) assert.ok(manifest.contents.tables.has(9), `edit ${at}: the last edit counts`);
+    if (at < SAMPLE_EDITS.length) assert.ok(manifest.contents.tables.has(9), `edit ${at}: the last edit counts`);
   }
 });
 
 /** Builds a directory with two manifests, by making the removal of the older one fail. */
 async function withTwo(): Promise<World> {
   const world = new World();
-  await appendAll(world, open(world).manifest, EDITS);
+  await appendAll(world, open(world).manifest, SAMPLE_EDITS);
   world.disk.faults.failNth('remove');
   open(world);
   world.disk.faults.heal();

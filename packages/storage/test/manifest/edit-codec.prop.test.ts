@@ -6,7 +6,7 @@ import { CodecError } from '@torc/base/errors';
 import { applyEdit, emptyContents, snapshotEdit } from '../../src/manifest/contents.ts';
 import { readEdit, writeEdit } from '../../src/manifest/edit-codec.ts';
 import type { VersionEdit } from '../../src/manifest/edit.ts';
-import { EDITS, edits, pairs, placedTables } from './bench.ts';
+import { SAMPLE_EDITS, edits, pairs, anyManifestTable } from './manifest-fixture.ts';
 import fc from 'fast-check';
 
 function encode(edit: VersionEdit): { bytes: Uint8Array; items: number } {
@@ -27,7 +27,7 @@ test('an edit round-trips through its encoding', () => {
 
 test('manifest contents and the hash keys round-trip through a snapshot edit', () => {
   const secret = fc.integer();
-  const tables = fc.uniqueArray(placedTables(fc.nat(500)), { maxLength: 6, selector: ({ meta }) => meta.number });
+  const tables = fc.uniqueArray(anyManifestTable(fc.nat(500)), { maxLength: 6, selector: ({ meta }) => meta.number });
   fc.assert(
     fc.property(secret, secret, tables, pairs, pairs, (hashKey0, hashKey1, put, state, counts) => {
       const empty = emptyContents({ hashKey0, hashKey1 });
@@ -43,7 +43,7 @@ test('manifest contents and the hash keys round-trip through a snapshot edit', (
 });
 
 test('an edit that is truncated or has a wrong item count is rejected', () => {
-  for (const edit of EDITS) {
+  for (const edit of SAMPLE_EDITS) {
     const { bytes, items } = encode(edit);
     for (let end = 0; end < bytes.length; end += 1) {
       assert.throws(() => readEdit(bytes, 0, end, items), CodecError, `cut at ${end}`);

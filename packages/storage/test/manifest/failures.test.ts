@@ -11,7 +11,7 @@ import type { ManifestContents } from '../../src/manifest/edit.ts';
 import { applyEdit } from '../../src/manifest/contents.ts';
 import type { Manifest } from '../../src/manifest/manifest.ts';
 import { World } from '../support/world.ts';
-import { EDITS, open } from './bench.ts';
+import { SAMPLE_EDITS, open } from './manifest-fixture.ts';
 
 /** A size limit small enough that the test's edits start a new manifest file. */
 const ROLLS = { rollAboveBytes: 100 };
@@ -28,7 +28,7 @@ interface Ended {
 async function run(world: World, manifest: Manifest): Promise<Ended> {
   const errors: Error[] = [];
   const allowed: ManifestContents[] = [];
-  for (const edit of EDITS) {
+  for (const edit of SAMPLE_EDITS) {
     if ((edit.removed ?? []).some((number) => !manifest.contents.tables.has(number))) continue;
     const before = manifest.contents;
     try {
@@ -60,7 +60,7 @@ for (const how of SYNC_FAILURES) {
       world.disk.faults.failSync(nth, how);
       const { errors, allowed } = await run(world, manifest);
       if (errors.length === 0) {
-        assert.ok(nth > EDITS.length + 1, 'syncs of edits and of rolls were failed');
+        assert.ok(nth > SAMPLE_EDITS.length + 1, 'syncs of edits and of rolls were failed');
         return;
       }
       assert.ok(errors[0] instanceof DiskError);
@@ -75,7 +75,7 @@ for (const how of SYNC_FAILURES) {
 }
 
 test('a sync that fails with a full disk also stops the manifest', async () => {
-  for (let nth = 1; nth <= EDITS.length; nth += 1) {
+  for (let nth = 1; nth <= SAMPLE_EDITS.length; nth += 1) {
     const world = new World();
     const { manifest } = open(world, ROLLS);
     world.disk.faults.failNth('sync', nth, 'full');
@@ -97,7 +97,7 @@ test('any disk error other than a full disk stops the manifest or is harmless', 
       for (const error of errors.slice(1)) assert.ok(error instanceof Refusal && error.code === 'stopped');
       assertFound(world, allowed, `${kind} ${nth}`);
       if (errors.length === 0 && kind !== 'remove') break;
-      if (nth > EDITS.length * 3) break;
+      if (nth > SAMPLE_EDITS.length * 3) break;
     }
   }
 });
@@ -118,7 +118,7 @@ for (const kind of ['write', 'create'] as const) {
       if (nth > 40) break;
       assert.ok(world.disk.operations > operations);
     }
-    if (kind === 'write') assert.ok(refused > EDITS.length);
+    if (kind === 'write') assert.ok(refused > SAMPLE_EDITS.length);
     else assert.equal(refused, 0, 'without room for a roll the old file goes on');
   });
 }

@@ -4,13 +4,13 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { manifestName } from '../../src/commit-log/names.ts';
-import type { PlacedTable } from '../../src/manifest/edit.ts';
+import type { ManifestTable } from '../../src/manifest/edit.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../../src/key.ts';
 import { readManifest } from '../../src/manifest/read-manifest.ts';
 import { World } from '../support/world.ts';
-import { appendAll, contentsOf, open } from './bench.ts';
+import { appendAll, contentsOf, open } from './manifest-fixture.ts';
 
-const TABLE: PlacedTable = {
+const TABLE: ManifestTable = {
   rank: 2,
   meta: {
     number: 1,
@@ -38,7 +38,7 @@ const TABLE: PlacedTable = {
 function engineKey(text: string): Uint8Array {
   const key = asciiBytes(text);
   const bytes = new Uint8Array(KEY_PREFIX_BYTES + key.length);
-  writeKeyPrefix(bytes, 0, 0, new EngineKey().aim(0, key, 0, key.length).position);
+  writeKeyPrefix(bytes, 0, 0, new EngineKey().pointAt(0, key, 0, key.length).position);
   bytes.set(key, KEY_PREFIX_BYTES);
   return bytes;
 }

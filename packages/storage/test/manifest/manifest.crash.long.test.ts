@@ -15,7 +15,7 @@ import type { FilePorts } from '../../src/commit-log/log-file.ts';
 import { applyEdit } from '../../src/manifest/contents.ts';
 import type { ManifestContents, VersionEdit } from '../../src/manifest/edit.ts';
 import { World } from '../support/world.ts';
-import { EDITS, open, table } from './bench.ts';
+import { SAMPLE_EDITS, open, table } from './manifest-fixture.ts';
 
 type Loss = LossMode | 'process';
 const LOSSES: readonly Loss[] = [...LOSS_MODES, 'process'];
@@ -28,7 +28,7 @@ const CHURN: readonly VersionEdit[] = Array.from({ length: 20 }, (_, at) => ({
 }));
 
 /** The edits of each session in the script. A session opens the manifest, appends its edits, and closes cleanly. */
-const LIVES: readonly (readonly VersionEdit[])[] = [EDITS.slice(0, 2), EDITS.slice(2), CHURN];
+const INCARNATIONS: readonly (readonly VersionEdit[])[] = [SAMPLE_EDITS.slice(0, 2), SAMPLE_EDITS.slice(2), CHURN];
 const ROLL_ABOVE_BYTES = 100;
 
 class CrashRun {
@@ -55,14 +55,14 @@ class CrashRun {
     world.disk.onCrash(() => world.clock.kill());
     world.disk.armCrash(crash);
     try {
-      for (const edits of LIVES) await this.#life(edits);
+      for (const edits of INCARNATIONS) await this.#runIncarnation(edits);
     } catch (error) {
       if (!(error instanceof Crash)) throw error;
     }
     return world.disk.operations;
   }
 
-  async #life(edits: readonly VersionEdit[]): Promise<void> {
+  async #runIncarnation(edits: readonly VersionEdit[]): Promise<void> {
     const { manifest } = open(this.world, { ports: this.ports(), rollAboveBytes: ROLL_ABOVE_BYTES });
     const firstNumber = manifest.number;
     this.#durable ??= manifest.contents;

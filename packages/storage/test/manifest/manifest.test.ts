@@ -7,7 +7,7 @@ import type { VersionEdit } from '../../src/manifest/edit.ts';
 import { writeSnapshotManifest } from '../../src/manifest/manifest.ts';
 import { readManifest } from '../../src/manifest/read-manifest.ts';
 import { World } from '../support/world.ts';
-import { appendAll, EDITS, open, table } from './bench.ts';
+import { appendAll, SAMPLE_EDITS, open, table } from './manifest-fixture.ts';
 
 test('a new directory gets random hash keys, which persist across restarts', () => {
   const world = new World();
@@ -24,7 +24,7 @@ test('a new directory gets random hash keys, which persist across restarts', () 
 test('the contents change only once an edit is durable, and every start writes a new manifest', async () => {
   const world = new World();
   const { manifest } = open(world);
-  for (const edit of EDITS) {
+  for (const edit of SAMPLE_EDITS) {
     const before = manifest.contents;
     const done = manifest.append(edit);
     assert.equal(manifest.contents, before);
@@ -41,9 +41,9 @@ test('concurrent appends complete in order', async () => {
   const world = new World({ faults: { laterMs: [1, 9], shortWrites: 0.5 } });
   const { manifest } = open(world);
   const ended: number[] = [];
-  EDITS.forEach((edit, at) => void manifest.append(edit).then(() => ended.push(at)));
+  SAMPLE_EDITS.forEach((edit, at) => void manifest.append(edit).then(() => ended.push(at)));
   await world.scheduler.settle(manifest.settle());
-  assert.deepEqual(ended, [...EDITS.keys()]);
+  assert.deepEqual(ended, [...SAMPLE_EDITS.keys()]);
   world.restart('dropped');
   assert.deepEqual(open(world).manifest.contents, manifest.contents);
 });
@@ -55,7 +55,7 @@ test('an inconsistent edit throws an InvariantError, changes nothing and does no
   await assert.rejects(world.scheduler.settle(manifest.append({ removed: [1] })), InvariantError);
   await assert.rejects(world.scheduler.settle(manifest.append({ nextTable: 1.5 })), InvariantError);
   assert.equal(manifest.bytes, bytes);
-  await appendAll(world, manifest, EDITS);
+  await appendAll(world, manifest, SAMPLE_EDITS);
   world.restart('dropped');
   assert.deepEqual(open(world).manifest.contents, manifest.contents);
 });
@@ -95,7 +95,7 @@ test('a manifest does not roll over until it is four times the size of its snaps
 test('the highest-numbered manifest is used, and a temporary file left by a crash is ignored', async () => {
   const world = new World();
   const old = open(world).manifest;
-  await appendAll(world, old, EDITS.slice(0, 2));
+  await appendAll(world, old, SAMPLE_EDITS.slice(0, 2));
   const before = old.contents;
   // Simulate two crashes: one before the old manifest was removed, and one while the next manifest was being written.
   await world.scheduler.settle(writeSnapshotManifest(world.ports(), manifestName(7), { ...before, logFloor: 99 }));
@@ -108,7 +108,7 @@ test('the highest-numbered manifest is used, and a temporary file left by a cras
 
 test('an old manifest that cannot be deleted is harmless, and is deleted on the next start', async () => {
   const world = new World();
-  await appendAll(world, open(world).manifest, EDITS);
+  await appendAll(world, open(world).manifest, SAMPLE_EDITS);
   world.disk.faults.failNth('remove');
   const { manifest } = open(world);
   assert.deepEqual(manifestNumbers(world.names()), [1, 2]);
@@ -119,7 +119,7 @@ test('an old manifest that cannot be deleted is harmless, and is deleted on the 
 test('a manifest snapshot written to a checkpoint directory is durable and readable there', async () => {
   const world = new World();
   const { manifest } = open(world);
-  await appendAll(world, manifest, EDITS);
+  await appendAll(world, manifest, SAMPLE_EDITS);
   world.disk.makeDirectory('copies/one');
   world.disk.syncDirectory('');
   world.disk.syncDirectory('copies');
@@ -135,12 +135,12 @@ test('a manifest snapshot written to a checkpoint directory is durable and reada
 test('readManifest reports the edits, their offsets and how the file ends', async () => {
   const world = new World();
   const { manifest } = open(world);
-  await appendAll(world, manifest, EDITS);
+  await appendAll(world, manifest, SAMPLE_EDITS);
   const path = manifestName(1);
   const running = readManifest(world.disk, path);
   assert.deepEqual(
     running.entries.slice(1).map(({ edit }) => edit),
-    EDITS,
+    SAMPLE_EDITS,
   );
   assert.deepEqual(
     running.entries.map(({ frame }) => frame),
@@ -169,7 +169,7 @@ test('readManifest reports the edits, their offsets and how the file ends', asyn
 test('closing during an append, or appending after close, throws an InvariantError', async () => {
   const world = new World();
   const { manifest } = open(world);
-  const done = manifest.append(EDITS[0] as VersionEdit);
+  const done = manifest.append(SAMPLE_EDITS[0] as VersionEdit);
   assert.throws(() => manifest.close(), InvariantError);
   await world.scheduler.settle(done);
   await world.scheduler.settle(manifest.settle());

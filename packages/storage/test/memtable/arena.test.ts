@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { Arena, offsetOf, ENTRY_ALIGNMENT, FIRST_OFFSET } from '../../src/memtable/arena.ts';
+import { Arena, offsetOf, ENTRY_ALIGNMENT, FIRST_ENTRY_OFFSET } from '../../src/memtable/arena.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 
 const padded = (length: number): number => Math.ceil(length / ENTRY_ALIGNMENT) * ENTRY_ALIGNMENT;
@@ -53,7 +53,7 @@ test('scanning the filled part of each chunk visits exactly the allocations', ()
   }
   const met: number[] = [];
   for (const [number, chunk] of arena.chunks.entries()) {
-    for (let at = FIRST_OFFSET; at < arena.filledBytes(number); ) {
+    for (let at = FIRST_ENTRY_OFFSET; at < arena.filledBytes(number); ) {
       const length = new DataView(chunk.buffer).getUint32(at);
       met.push(length);
       at += length;
@@ -68,9 +68,9 @@ test('released chunks are reused up to the pool limit, and oversized chunks are 
   const seen = new Set<Uint8Array>();
   for (let round = 0; round < 50; round += 1) {
     const arena = new Arena(pool);
-    for (let n = 0; n < 4; n += 1) seen.add(arena.bytesOf(arena.allocate((CHUNK_BYTES - FIRST_OFFSET) / 2)));
-    const alone = arena.allocate(CHUNK_BYTES);
-    assert.equal(arena.bytesOf(alone).length > CHUNK_BYTES, true);
+    for (let n = 0; n < 4; n += 1) seen.add(arena.bytesOf(arena.allocate((CHUNK_BYTES - FIRST_ENTRY_OFFSET) / 2)));
+    const oversized = arena.allocate(CHUNK_BYTES);
+    assert.equal(arena.bytesOf(oversized).length > CHUNK_BYTES, true);
     arena.release();
     assert.deepEqual([arena.heldBytes, arena.usedBytes, arena.chunks.length], [0, 0, 0]);
   }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
-import { keyOf, put, recordOf, recordUnder, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readRecord, readValue, World } from '../support/world.ts';
 
 const MIB = 1024 * 1024;
 
@@ -38,25 +38,25 @@ test('repeated batches of several MiB for one key keep memtable memory bounded',
     await world.scheduler.runFor(10);
     assert.ok(memtables.heldBytes < 4 * 8 * MIB, `${memtables.heldBytes} bytes held after turn ${turn}`);
   }
-  assert.equal(recordUnder(engine, keyOf('a'))?.siblings[0]?.value.length, 256 * 1024);
+  assert.equal(readRecord(engine, keyOf('a'))?.siblings[0]?.value.length, 256 * 1024);
 });
 
 test('continuous writes with thread-pool syncs still trigger flushes and compactions', async () => {
   const world = new World({ cruelty: 1, faults: { laterMs: [2, 3] } });
   const memtableBytes = MIB;
   const engine = await world.open({ segmentBytes: 256 * 1024, memtableBytes, tableBytes: MIB, codec: 0 });
-  let most = 0;
+  let max = 0;
   let disk = 0;
   let files = 0;
   for (let turn = 0; turn < 500; turn += 1) {
     const value = new Uint8Array(40_000 + (turn % 9) * 8);
     put(engine, keyOf(`k${turn % 3}`), recordOf(turn + 1, value));
     await world.turn();
-    most = Math.max(most, engine.parts.memtables.heldBytes);
+    max = Math.max(max, engine.parts.memtables.heldBytes);
     disk = Math.max(disk, world.disk.usedBytes());
     files = Math.max(files, world.names().length);
   }
-  assert.ok(most < 6 * memtableBytes + 4 * CHUNK_BYTES, `${most} bytes held`);
+  assert.ok(max < 6 * memtableBytes + 4 * CHUNK_BYTES, `${max} bytes held`);
   assert.ok(disk < 16 * MIB, `${disk} bytes on disk`);
   assert.ok(files < 40, `${files} files`);
   assert.ok((world.probe.counts.get('memtable-flushed') ?? 0) > 5);
@@ -75,6 +75,6 @@ test('after a flush, recovery restores all values without replaying the log', as
   const again = await world.open();
   assert.deepEqual([again.recovery.batches, again.recovery.keys, again.valueCount(0)], [0, 0, values]);
   for (let n = 2500; n < 3000; n += 1) {
-    assert.equal(valueUnder(again, `key ${n % 500}`), n % 7 === 0 ? undefined : `value ${n}`);
+    assert.equal(readValue(again, `key ${n % 500}`), n % 7 === 0 ? undefined : `value ${n}`);
   }
 });

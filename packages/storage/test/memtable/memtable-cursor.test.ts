@@ -7,22 +7,22 @@ import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from '../../src/key.ts';
 import { ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
-import type { PartKeys } from '../../src/memtable/part-keys.ts';
+import type { LazilySortedKeys } from '../../src/memtable/lazily-sorted-keys.ts';
 
 const FIRST = new Uint8Array(0);
 
-function write(memtable: Memtable, bucket: number, name: string, batch = 1): PartKeys {
-  const key = new EngineKey().aim(bucket, asciiBytes(name), 0, name.length);
+function write(memtable: Memtable, bucket: number, name: string, batch = 1): LazilySortedKeys {
+  const key = new EngineKey().pointAt(bucket, asciiBytes(name), 0, name.length);
   const found = memtable.find(key);
   memtable.publish(memtable.stage(key, found, 40, batch, false), key, found, batch);
-  return memtable.filled.at(bucket, key.position);
+  return memtable.orderedKeys.at(bucket, key.position);
 }
 
-function tagged(count: number): { memtable: Memtable; names: string[]; part: PartKeys } {
+function tagged(count: number): { memtable: Memtable; names: string[]; part: LazilySortedKeys } {
   const memtable = new Memtable(1, 2, new ChunkPool());
   const names = Array.from({ length: count }, (_, n) => `{tag}${(n * 7919) % 100_003}`);
   const [part] = names.map((name) => write(memtable, 1, name));
-  return { memtable, names: names.sort(), part: part as PartKeys };
+  return { memtable, names: names.sort(), part: part as LazilySortedKeys };
 }
 
 /** Returns the keys from the start. `paused` is called whenever the cursor has paused. */

@@ -44,11 +44,11 @@ test('a flushed memtable is freed once it is neither cached nor pinned by a read
     held.pin();
     held.unpin();
     set.flushed(held, 1);
-    if (letGoFirst) set.letKeptGo();
+    if (letGoFirst) set.releaseLastFlushed();
     else held.unpin();
     assert.ok(held.memtable.heldBytes > 0);
     if (letGoFirst) held.unpin();
-    else set.letKeptGo();
+    else set.releaseLastFlushed();
     assert.equal(held.memtable.heldBytes, 0);
     assert.equal(pool.take(), chunk);
     assert.throws(() => held.unpin(), { name: 'InvariantError' });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asciiBytes, compareBytes, wordsOf } from '@torc/base/bytes';
+import { asciiBytes, compareBytes, dataViewOf } from '@torc/base/bytes';
 import { FLAG_TOMBSTONE } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
 import { AT_END, AT_ENTRY, type CursorCode } from '../../src/cursor.ts';
@@ -92,7 +92,7 @@ class Run {
     assert.equal(found !== 0, this.#model.has(name));
     const held = { key: engineKey(bucket, KEYS[at] as Uint8Array), record };
     this.#model.set(name, held);
-    table.fetch([key], 1);
+    table.prefetch([key], 1);
     const triesShortWay = record.length > 1 && this.#random.chance(0.5);
     if (triesShortWay && overwrite(table, held.key, record, this.#batch)) {
       this.inPlace += 1;
@@ -308,9 +308,9 @@ test('undoing the first write of a key removes it from lookups and cursors', () 
 
 function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: number, hash = -1): boolean {
   const entry = Buffer.concat([key, record]);
-  const aimed = new EngineKey().aimAt(entry, 0, key.length);
+  const aimed = new EngineKey().pointAtEncoded(entry, 0, key.length);
   aimed.hash = hash;
-  return table.overwrite(aimed, wordsOf(entry), entry.length, batch);
+  return table.overwrite(aimed, dataViewOf(entry), entry.length, batch);
 }
 
 test('overwrite declines a different key with the same hash, and a write that changes the key count', () => {

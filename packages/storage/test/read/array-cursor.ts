@@ -1,6 +1,6 @@
 /** A cursor over a small, possibly empty array of entries. It never needs a disk read. */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../../src/cursor.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode } from '../../src/cursor.ts';
 
 export interface ArrayEntry {
   readonly key: Uint8Array;
@@ -47,7 +47,7 @@ export class ArrayCursor implements Cursor {
     return this.recordBytes.length;
   }
 
-  get wants(): BlockWant | undefined {
+  get wants(): BlockRequest | undefined {
     return undefined;
   }
 

@@ -4,12 +4,19 @@ import fc from 'fast-check';
 import type { KeyRange } from '../../src/key.ts';
 import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
-import { ALWAYS, allOf, delaysOf, FlakyCursor, NEVER } from './flaky-cursor.ts';
-import { anyDelays, anyEntries, anyProgram, anyTarget, compareKeys, runProgram } from './programs.ts';
+import { ALWAYS_NEEDS_DISK, allEntriesOf, cyclicDiskMisses, FlakyCursor, NEVER_NEEDS_DISK } from './flaky-cursor.ts';
+import {
+  anyDiskMisses,
+  anyEntries,
+  anyCursorCalls,
+  anySeekTarget,
+  compareKeys,
+  checkCursorCalls,
+} from './cursor-calls.ts';
 
 /** Generates key ranges from a sorted list of bounds. The last range may have no upper bound. */
 const anyRanges: fc.Arbitrary<KeyRange[]> = fc
-  .tuple(fc.uniqueArray(anyTarget, { maxLength: 8, selector: (key) => key.join() }), fc.boolean(), fc.boolean())
+  .tuple(fc.uniqueArray(anySeekTarget, { maxLength: 8, selector: (key) => key.join() }), fc.boolean(), fc.boolean())
   .map(([bounds, touch, open]) => {
     bounds.sort(compareKeys);
     const ranges: KeyRange[] = [];
@@ -22,7 +29,7 @@ const anyRanges: fc.Arbitrary<KeyRange[]> = fc
   });
 
 const anyRange: fc.Arbitrary<KeyRange> = fc
-  .tuple(anyTarget, fc.option(anyTarget, { nil: undefined }))
+  .tuple(anySeekTarget, fc.option(anySeekTarget, { nil: undefined }))
   .map(([from, to]) => (to === undefined ? { from } : { from, to }));
 
 function isIn(key: Uint8Array, { from, to }: KeyRange): boolean {
@@ -34,16 +41,23 @@ function seen(entries: readonly ArrayEntry[], range: KeyRange, holes: readonly K
 }
 
 for (const [name, delaysFrom] of [
-  ['in memory', () => NEVER],
-  ['when some calls need a disk read', delaysOf],
-  ['when every call needs a disk read', () => ALWAYS],
+  ['in memory', () => NEVER_NEEDS_DISK],
+  ['when some calls need a disk read', cyclicDiskMisses],
+  ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
   test(`a bounded cursor returns its key range minus the excluded ranges, ${name}`, () => {
     fc.assert(
-      fc.property(anyEntries, anyRange, anyRanges, anyDelays, anyProgram, (entries, range, holes, numbers, program) => {
-        const inner = new FlakyCursor(entries, delaysFrom(numbers));
-        runProgram(new BoundedCursor(inner, range, holes), seen(entries, range, holes), program);
-      }),
+      fc.property(
+        anyEntries,
+        anyRange,
+        anyRanges,
+        anyDiskMisses,
+        anyCursorCalls,
+        (entries, range, holes, numbers, program) => {
+          const inner = new FlakyCursor(entries, delaysFrom(numbers));
+          checkCursorCalls(new BoundedCursor(inner, range, holes), seen(entries, range, holes), program);
+        },
+      ),
       { numRuns: 1500, seed: 7 },
     );
   });
@@ -54,11 +68,11 @@ test('a bounded cursor seeks past an excluded range instead of stepping through 
     key: Uint8Array.of(n >>> 8, n),
     record: new Uint8Array(40),
   }));
-  const inner = new FlakyCursor(entries, NEVER);
+  const inner = new FlakyCursor(entries, NEVER_NEEDS_DISK);
   const hole = { from: Uint8Array.of(0, 2), to: Uint8Array.of(3, 0) };
   const cursor = new BoundedCursor(inner, { from: new Uint8Array(0), to: Uint8Array.of(3, 2) }, [hole]);
   assert.deepEqual(
-    allOf(cursor).map(({ key }) => [...key]),
+    allEntriesOf(cursor).map(({ key }) => [...key]),
     [
       [0, 0],
       [0, 1],

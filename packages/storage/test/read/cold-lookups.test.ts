@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Engine } from '../../src/engine.ts';
 import { RecordView } from '../../src/read/record-view.ts';
-import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const KEYS = 600;
 
@@ -45,6 +45,6 @@ test('a record from an uncached block survives the next read', async () => {
   const engine = await withFullCache();
   const { bytes, start, end } = read(engine, KEYS / 2);
   const copy = bytes.slice(start, end);
-  assert.equal(valueUnder(engine, name(KEYS / 2 + 1)), valueOf(KEYS / 2 + 1));
+  assert.equal(readValue(engine, name(KEYS / 2 + 1)), valueOf(KEYS / 2 + 1));
   assert.deepEqual(bytes.subarray(start, end), copy);
 });

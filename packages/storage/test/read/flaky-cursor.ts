@@ -2,23 +2,23 @@
  * A cursor over an array that strictly enforces the contract in `cursor.ts` on its callers:
  *
  * - Any new call may first return `NEEDS_DISK`, and proceeds only when given exactly the requested block. With
- *   `ALWAYS`, every call does so, as if nothing were cached. A caller that restarts instead of resuming then never
- *   finishes.
+ *   `ALWAYS_NEEDS_DISK`, every call does so, as if nothing were cached. A caller that restarts instead of resuming then
+ *   never finishes.
  * - After `NEEDS_DISK`, the caller must repeat the same call or seek.
  * - Keys and records are returned in scratch buffers that every call overwrites.
  */
 import assert from 'node:assert/strict';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
-import { AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../../src/cursor.ts';
+import { AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../../src/cursor.ts';
 
 /** Returns how many times the next cursor call returns `NEEDS_DISK` before it proceeds. */
-export type Delays = () => number;
+export type DiskMissSchedule = () => number;
 
-export const NEVER: Delays = () => 0;
-export const ALWAYS: Delays = () => 1;
+export const NEVER_NEEDS_DISK: DiskMissSchedule = () => 0;
+export const ALWAYS_NEEDS_DISK: DiskMissSchedule = () => 1;
 
 /** Returns delays that cycle through `numbers`. */
-export function delaysOf(numbers: readonly number[]): Delays {
+export function cyclicDiskMisses(numbers: readonly number[]): DiskMissSchedule {
   let at = 0;
   return () => {
     at += 1;
@@ -30,12 +30,12 @@ let wantCount = 0;
 
 export class FlakyCursor implements Cursor {
   readonly #inner: ArrayCursor;
-  readonly #delays: Delays;
+  readonly #delays: DiskMissSchedule;
   #scratch = new Uint8Array(0);
   #lastCall = '';
   #left = 0;
   #provided = true;
-  wants: BlockWant | undefined;
+  wants: BlockRequest | undefined;
   keyBytes = new Uint8Array(0);
   keyStart = 0;
   keyEnd = 0;
@@ -44,7 +44,7 @@ export class FlakyCursor implements Cursor {
   recordEnd = 0;
   calls = 0;
 
-  constructor(entries: readonly ArrayEntry[], delays: Delays) {
+  constructor(entries: readonly ArrayEntry[], delays: DiskMissSchedule) {
     this.#inner = new ArrayCursor(entries);
     this.#delays = delays;
   }
@@ -59,7 +59,7 @@ export class FlakyCursor implements Cursor {
   }
 
   provide(block: Uint8Array): void {
-    assert.deepEqual(block, blockOf(this.wants), 'the block goes to the cursor that wants it');
+    assert.deepEqual(block, fakeBlockFor(this.wants), 'the block goes to the cursor that wants it');
     this.#provided = true;
   }
 
@@ -112,18 +112,18 @@ export class FlakyCursor implements Cursor {
   }
 }
 
-export function blockOf(want: BlockWant | undefined): Uint8Array {
+export function fakeBlockFor(want: BlockRequest | undefined): Uint8Array {
   return Uint8Array.of((want?.handle.offset ?? 0) & 0xff, ((want?.handle.offset ?? 0) >>> 8) & 0xff);
 }
 
 const MAX_LOADS = 1000;
 
 /** Repeats a cursor call, supplying each requested block, until it no longer returns `NEEDS_DISK`. */
-export function settled(cursor: Cursor, call: () => CursorCode): CursorCode {
+export function retryWithBlocks(cursor: Cursor, call: () => CursorCode): CursorCode {
   for (let loads = 0; loads < MAX_LOADS; loads += 1) {
     const code = call();
     if (code !== NEEDS_DISK) return code;
-    cursor.provide(blockOf(cursor.wants));
+    cursor.provide(fakeBlockFor(cursor.wants));
   }
   return assert.fail('a call wants blocks for ever');
 }
@@ -137,9 +137,9 @@ export function entryAt(cursor: Cursor): ArrayEntry {
 }
 
 /** Returns all of the cursor's entries, in order. */
-export function allOf(cursor: Cursor): ArrayEntry[] {
+export function allEntriesOf(cursor: Cursor): ArrayEntry[] {
   const entries: ArrayEntry[] = [];
-  let code = settled(cursor, () => cursor.seek(new Uint8Array(0), 0, 0));
-  for (; code === AT_ENTRY; code = settled(cursor, () => cursor.next())) entries.push(entryAt(cursor));
+  let code = retryWithBlocks(cursor, () => cursor.seek(new Uint8Array(0), 0, 0));
+  for (; code === AT_ENTRY; code = retryWithBlocks(cursor, () => cursor.next())) entries.push(entryAt(cursor));
   return entries;
 }

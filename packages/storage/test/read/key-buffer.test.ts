@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { AT_ENTRY } from '../../src/cursor.ts';
 import { KeyBuffer } from '../../src/read/key-buffer.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
-import { ALWAYS, entryAt, FlakyCursor, settled } from './flaky-cursor.ts';
+import { ALWAYS_NEEDS_DISK, entryAt, FlakyCursor, retryWithBlocks } from './flaky-cursor.ts';
 
 test('a key buffer holds a copy of a key of any length', () => {
   const kept = new KeyBuffer();
@@ -24,12 +24,12 @@ test('a merge cursor seeks correctly among keys of 64 KiB', () => {
     key[key.length - 1] = last;
     return { key, record: new Uint8Array(40) };
   });
-  const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS)]);
-  settled(cursor, () => cursor.seek(new Uint8Array(0), 0, 0));
+  const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS_NEEDS_DISK)]);
+  retryWithBlocks(cursor, () => cursor.seek(new Uint8Array(0), 0, 0));
   for (const at of [2, 0, 1]) {
     const { key } = entries[at] ?? assert.fail();
     assert.equal(
-      settled(cursor, () => cursor.seek(key, 0, key.length)),
+      retryWithBlocks(cursor, () => cursor.seek(key, 0, key.length)),
       AT_ENTRY,
     );
     assert.deepEqual(entryAt(cursor), entries[at]);

@@ -4,33 +4,43 @@ import fc from 'fast-check';
 import { InvariantError } from '@torc/base/assert';
 import { AT_ENTRY, NEEDS_DISK } from '../../src/cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
-import { ALWAYS, type Delays, delaysOf, entryAt, FlakyCursor, NEVER, settled } from './flaky-cursor.ts';
-import { anyDelays, anyEntries, anyProgram, KEYS, mergeModel, runProgram } from './programs.ts';
+import {
+  ALWAYS_NEEDS_DISK,
+  type DiskMissSchedule,
+  cyclicDiskMisses,
+  entryAt,
+  FlakyCursor,
+  NEVER_NEEDS_DISK,
+  retryWithBlocks,
+} from './flaky-cursor.ts';
+import { anyDiskMisses, anyEntries, anyCursorCalls, KEYS, mergeModel, checkCursorCalls } from './cursor-calls.ts';
 
 const anySources = fc.array(anyEntries, { maxLength: 6 });
 
 /** Runs generated programs against the model. Throws when they do not agree. */
-function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void {
+function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSchedule): void {
   fc.assert(
-    fc.property(anySources, anyDelays, anyProgram, (sources, numbers, program) => {
+    fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {
       const delays = delaysFrom(numbers);
       const cursors = sources.map((entries) => new FlakyCursor(entries, delays));
-      runProgram(new MergeCursor(cursors), mergeModel(sources), program);
+      checkCursorCalls(new MergeCursor(cursors), mergeModel(sources), program);
     }),
     { numRuns, seed: 7 },
   );
 }
 
-test('a merge cursor returns the newest entry of each key for any sequence of seeks and steps', () => agree(1500, () => NEVER));
+test('a merge cursor returns the newest entry of each key for any sequence of seeks and steps', () =>
+  agree(1500, () => NEVER_NEEDS_DISK));
 
-test('NEEDS_DISK at any point neither loses nor repeats an entry', () => agree(2500, delaysOf));
+test('NEEDS_DISK at any point neither loses nor repeats an entry', () => agree(2500, cyclicDiskMisses));
 
-test('a merge cursor makes progress even if every source call needs a disk read', () => agree(800, () => ALWAYS));
+test('a merge cursor makes progress even if every source call needs a disk read', () =>
+  agree(800, () => ALWAYS_NEEDS_DISK));
 
 test('a source with higher keys is not advanced until the merge reaches them', () => {
   const entry = (at: number) => ({ key: KEYS[at] as Uint8Array, record: new Uint8Array(40) });
-  const near = new FlakyCursor([0, 1, 2, 3, 4, 5].map(entry), NEVER);
-  const far = new FlakyCursor([12].map(entry), NEVER);
+  const near = new FlakyCursor([0, 1, 2, 3, 4, 5].map(entry), NEVER_NEEDS_DISK);
+  const far = new FlakyCursor([12].map(entry), NEVER_NEEDS_DISK);
   const cursor = new MergeCursor([near, far]);
   cursor.seek(new Uint8Array(0), 0, 0);
   for (let i = 0; i < 5; i += 1) assert.equal(cursor.next(), AT_ENTRY);
@@ -39,12 +49,12 @@ test('a source with higher keys is not advanced until the merge reaches them', (
 
 test('during an interrupted seek, next throws but a new seek is allowed', () => {
   const entries = KEYS.map((key) => ({ key, record: new Uint8Array(40) }));
-  const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS)]);
+  const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS_NEEDS_DISK)]);
   const [first, second] = KEYS as [Uint8Array, Uint8Array];
   assert.equal(cursor.seek(second, 0, second.length), NEEDS_DISK);
   assert.throws(() => cursor.next(), InvariantError);
   assert.equal(
-    settled(cursor, () => cursor.seek(first, 0, first.length)),
+    retryWithBlocks(cursor, () => cursor.seek(first, 0, first.length)),
     AT_ENTRY,
   );
   assert.deepEqual(entryAt(cursor).key, first);

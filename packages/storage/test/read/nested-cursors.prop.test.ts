@@ -8,14 +8,22 @@ import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
-import { ALWAYS, delaysOf, FlakyCursor, type Delays } from './flaky-cursor.ts';
-import { anyDelays, anyEntries, anyProgram, compareKeys, mergeModel, KEYS, runProgram } from './programs.ts';
+import { ALWAYS_NEEDS_DISK, cyclicDiskMisses, FlakyCursor, type DiskMissSchedule } from './flaky-cursor.ts';
+import {
+  anyDiskMisses,
+  anyEntries,
+  anyCursorCalls,
+  compareKeys,
+  mergeModel,
+  KEYS,
+  checkCursorCalls,
+} from './cursor-calls.ts';
 
 const FROM = KEYS[1] as Uint8Array;
 const TO = KEYS[11] as Uint8Array;
 
 /** Builds a sorted run of tables with up to three entries each. A dropped key range hides each table's second entry. */
-function runOf(entries: readonly ArrayEntry[], delays: Delays): { tables: RunTable[]; seen: ArrayEntry[] } {
+function runOf(entries: readonly ArrayEntry[], delays: DiskMissSchedule): { tables: RunTable[]; seen: ArrayEntry[] } {
   const tables: RunTable[] = [];
   const seen: ArrayEntry[] = [];
   for (let at = 0; at < entries.length; at += 3) {
@@ -34,19 +42,19 @@ function runOf(entries: readonly ArrayEntry[], delays: Delays): { tables: RunTab
 }
 
 for (const [name, delaysFrom] of [
-  ['when some calls need a disk read', delaysOf],
-  ['when every call needs a disk read', () => ALWAYS],
+  ['when some calls need a disk read', cyclicDiskMisses],
+  ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
   test(`a bounded merge of sorted runs with dropped ranges matches the model, ${name}`, () => {
     const anySources = fc.array(anyEntries, { maxLength: 4 });
     fc.assert(
-      fc.property(anySources, anyDelays, anyProgram, (sources, numbers, program) => {
+      fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {
         const runs = sources.map((entries) => runOf(entries, delaysFrom(numbers)));
         const merged = new MergeCursor(runs.map(({ tables }) => new RunCursor(tables)));
         const expected = mergeModel(runs.map(({ seen }) => seen)).filter(
           ({ key }) => compareKeys(key, FROM) >= 0 && compareKeys(key, TO) < 0,
         );
-        runProgram(new BoundedCursor(merged, { from: FROM, to: TO }, []), expected, program);
+        checkCursorCalls(new BoundedCursor(merged, { from: FROM, to: TO }, []), expected, program);
       }),
       { numRuns: 600, seed: 7 },
     );

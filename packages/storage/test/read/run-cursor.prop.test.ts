@@ -4,8 +4,14 @@ import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { AT_END, AT_ENTRY } from '../../src/cursor.ts';
 import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
-import { ALWAYS, delaysOf, FlakyCursor, NEVER, type Delays } from './flaky-cursor.ts';
-import { anyDelays, anyEntries, anyProgram, KEYS, runProgram } from './programs.ts';
+import {
+  ALWAYS_NEEDS_DISK,
+  cyclicDiskMisses,
+  FlakyCursor,
+  NEVER_NEEDS_DISK,
+  type DiskMissSchedule,
+} from './flaky-cursor.ts';
+import { anyDiskMisses, anyEntries, anyCursorCalls, KEYS, checkCursorCalls } from './cursor-calls.ts';
 
 interface Shape {
   /** The number of entries in each table. */
@@ -19,7 +25,7 @@ const anyShape: fc.Arbitrary<Shape> = fc.record({
   hidden: fc.array(fc.nat({ max: 9 }), { maxLength: 5 }),
 });
 
-function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: Delays): RunTable[] {
+function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: DiskMissSchedule): RunTable[] {
   const tables: RunTable[] = [];
   for (let at = 0, table = 0; at < entries.length; table += 1) {
     const of = entries.slice(at, at + (shape.lengths[table] as number));
@@ -35,15 +41,15 @@ function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: Delays):
 }
 
 for (const [name, delaysFrom] of [
-  ['in memory', () => NEVER],
-  ['when some calls need a disk read', delaysOf],
-  ['when every call needs a disk read', () => ALWAYS],
+  ['in memory', () => NEVER_NEEDS_DISK],
+  ['when some calls need a disk read', cyclicDiskMisses],
+  ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
   test(`a run cursor returns the entries of its tables as one sequence, ${name}`, () => {
     fc.assert(
-      fc.property(anyEntries, anyShape, anyDelays, anyProgram, (entries, shape, numbers, program) => {
+      fc.property(anyEntries, anyShape, anyDiskMisses, anyCursorCalls, (entries, shape, numbers, program) => {
         const expected = entries.filter((_, at) => !shape.hidden.includes(at));
-        runProgram(new RunCursor(tablesOf(entries, shape, delaysFrom(numbers))), expected, program);
+        checkCursorCalls(new RunCursor(tablesOf(entries, shape, delaysFrom(numbers))), expected, program);
       }),
       { numRuns: 1000, seed: 7 },
     );
@@ -57,7 +63,7 @@ test('a run cursor opens each table once, when it reaches that table', () => {
     lastKey: key,
     open: () => {
       opened += 1;
-      return new FlakyCursor([{ key, record: new Uint8Array(40) }], NEVER);
+      return new FlakyCursor([{ key, record: new Uint8Array(40) }], NEVER_NEEDS_DISK);
     },
   }));
   const cursor = new RunCursor(tables);
@@ -72,6 +78,6 @@ test('a run cursor opens each table once, when it reaches that table', () => {
 });
 
 test('a run cursor is at its end before its first seek', () => {
-  const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER));
+  const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK));
   assert.deepEqual([cursor.next(), cursor.keyEnd], [AT_END, 0]);
 });

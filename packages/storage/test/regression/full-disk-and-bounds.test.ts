@@ -6,7 +6,7 @@ import { Crash } from '@torc/sim/crash';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import type { LogListener } from '../../src/commit-log/commit-log.ts';
 import type { Engine } from '../../src/engine.ts';
-import { Events, keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 const RESERVE = 8192;
 const MIB = 1024 * 1024;
@@ -23,7 +23,7 @@ async function writeUntilFull(world: World, engine: Engine, bytes = 300): Promis
 
 for (const cruelty of [0, 1]) {
   test(`a failed directory sync in a segment rollover stops the log (${cruelty === 0 ? 'inline' : 'thread pool'})`, async () => {
-    const events = new Events();
+    const events = new RecordingListener();
     const world = new World({ cruelty });
     const engine = await world.open({ segmentBytes: 1000 }, events);
     world.disk.faults.failNth('syncDirectory', 3);
@@ -43,8 +43,8 @@ for (const cruelty of [0, 1]) {
       for (const label of ['a', 'b', 'c']) {
         const next = World.from(disk.snapshot(mode, label));
         const again = await next.open({ segmentBytes: 1000 });
-        for (const key of known) assert.equal(valueUnder(again, key), 'v'.repeat(100), `${key}, ${mode} ${label}`);
-        assert.equal(valueUnder(again, 'later'), undefined);
+        for (const key of known) assert.equal(readValue(again, key), 'v'.repeat(100), `${key}, ${mode} ${label}`);
+        assert.equal(readValue(again, 'later'), undefined);
       }
     }
   });
@@ -61,14 +61,14 @@ test('startup on a full disk succeeds by deleting the reserve file, and serves r
   const engine = await world.open(options);
   assert.ok((world.probe.counts.get('reserve-spent-to-start') ?? 0) > 0);
   assert.ok(engine.isFull);
-  assert.equal(valueUnder(engine, 'key 3'), '3');
+  assert.equal(readValue(engine, 'key 3'), '3');
   assert.throws(() => put(engine, keyOf('new'), recordOf(10, 'x')), isRefusal('disk-full'));
   put(engine, keyOf('key 3'), recordOf(11));
   await world.turn();
   assert.equal(engine.durableBatch, engine.openBatch - 1);
   world.restart('dropped');
   const again = await world.open(options);
-  assert.deepEqual([valueUnder(again, 'key 3'), valueUnder(again, 'key 4')], [undefined, '4']);
+  assert.deepEqual([readValue(again, 'key 3'), readValue(again, 'key 4')], [undefined, '4']);
 });
 
 test('the disk-full state ends only when the free space is twice the reserve', async () => {
@@ -108,7 +108,7 @@ test('a crash during a salvage loses no intact data, in any loss mode', async ()
     );
     for (const mode of LOSS_MODES) {
       const again = await World.from(trial.disk.snapshot(mode)).open({ salvage: true });
-      const left = [1, 2, 3, 4, 5].filter((n) => valueUnder(again, `key ${n}`) === String(n));
+      const left = [1, 2, 3, 4, 5].filter((n) => readValue(again, `key ${n}`) === String(n));
       assert.deepEqual(left, [1, 2, 3, 4, 5], `operation ${operation}, ${mode}`);
     }
     if (!crashed) break;

@@ -5,19 +5,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeRun } from '@torc/sim/runs/node-run';
-import { PLAIN_WEIGHTS } from '@torc/sim/runs/script';
+import { BASE_STEP_WEIGHTS } from '@torc/sim/runs/script';
 
 const STEPS = 120;
-const RESTLESS = { ...PLAIN_WEIGHTS, jump: 10, restart: 4 };
+const RESTLESS = { ...BASE_STEP_WEIGHTS, jump: 10, restart: 4 };
 
 for (const [seed, weights, name] of [
   [79, RESTLESS, 'frequent restarts'],
   [34, RESTLESS, 'frequent restarts'],
   [149, RESTLESS, 'frequent restarts'],
-  [287, PLAIN_WEIGHTS, 'default weights'],
+  [287, BASE_STEP_WEIGHTS, 'default weights'],
 ] as const) {
   test(`a crash between rename and directory sync does not block a later start (${name}, seed ${seed})`, async () => {
-    const { violations, lives } = await new NodeRun({ seed, steps: STEPS, weights }).run();
+    const { violations, incarnations: lives } = await new NodeRun({ seed, steps: STEPS, weights }).run();
     assert.deepEqual(violations, []);
     assert.ok(lives > 1);
   });

@@ -12,26 +12,32 @@ import type { BlockHandle, BlockOwner, BlockSource } from '../../src/sstable/blo
 import { MAX_RAW_BLOCK_BYTES } from '../../src/sstable/limits.ts';
 import { tableBlocks } from '../../src/sstable/table-blocks.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
-import { BLOCK_DATA, BLOCK_INDEX, BLOCK_TRAILER_BYTES, placedSeed, sealBlock } from '../../src/sstable/table-format.ts';
+import {
+  BLOCK_DATA,
+  BLOCK_INDEX,
+  BLOCK_TRAILER_BYTES,
+  checksumSeedAt,
+  sealBlock,
+} from '../../src/sstable/table-format.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
 import type { TableSettings } from '../../src/sstable/table-meta.ts';
 import { Table } from '../../src/sstable/table.ts';
-import { meets } from '../../src/version/key-ranges.ts';
+import { overlapsKeys } from '../../src/version/key-ranges.ts';
 import {
   compressor,
   engineKey,
   type Entry,
   find,
-  ForgetfulSource,
+  EvictingBlockSource,
   hashOf,
-  load,
+  loadBlock,
   openTable,
-  PATH,
+  TABLE_PATH,
   randomEntries,
   SETTINGS,
   writeTable,
   World,
-} from './bench.ts';
+} from './table-fixture.ts';
 
 interface Shape {
   readonly entries: number;
@@ -67,14 +73,14 @@ function damagedOr<T>(look: () => T): T | 'damaged' {
     return look();
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
-    assert.equal(error.path, PATH);
+    assert.equal(error.path, TABLE_PATH);
     return 'damaged';
   }
 }
 
 /** Looks up each entry's key. Returns the record in hex, `absent` or `damaged` for each. */
 function lookups(table: Table, entries: readonly Entry[]): string[] {
-  const source = new ForgetfulSource(new SimRandom(1), 0);
+  const source = new EvictingBlockSource(new SimRandom(1), 0);
   return entries.map(({ key }) =>
     damagedOr(() => {
       const found = find(table, source, key);
@@ -84,14 +90,14 @@ function lookups(table: Table, entries: readonly Entry[]): string[] {
 }
 
 /** Iterates over the table until its end or the first corrupt block. */
-function walk(table: Table, source: BlockSource, most: number): string[] {
+function walk(table: Table, source: BlockSource, max: number): string[] {
   const cursor = new TableCursor(table, source);
   const edge = new Uint8Array(7);
   const lines: string[] = [];
   const end = damagedOr(() => {
     let code = drive(cursor, table, () => cursor.seek(edge, 0, edge.length));
     while (code !== 0) {
-      assert.ok(lines.length <= most, 'a walk comes to an end');
+      assert.ok(lines.length <= max, 'a walk comes to an end');
       lines.push(hex(cursor.recordBytes.subarray(cursor.recordStart, cursor.recordEnd)));
       code = drive(cursor, table, () => cursor.next());
     }
@@ -104,7 +110,7 @@ function drive(cursor: TableCursor, table: Table, call: () => number): number {
   let code = call();
   for (let loads = 0; code === NEEDS_DISK; loads += 1) {
     assert.ok(loads < 4, 'a call comes to an end');
-    cursor.provide(load(table, cursor.wants));
+    cursor.provide(loadBlock(table, cursor.wants));
     code = call();
   }
   return code;
@@ -130,7 +136,7 @@ test('any flipped byte of a table is detected on reading, and never yields a wro
     const forwards = [...records, 'end'];
     for (let offset = 0; offset < fileBytes; offset += 1) {
       const what = `shape ${seed}, byte ${offset}`;
-      world.disk.flipBit(PATH, offset, offset % 8);
+      world.disk.flipBit(TABLE_PATH, offset, offset % 8);
       const table = damagedOr(() => openTable(world.disk));
       if (table !== 'damaged') {
         let noticed = false;
@@ -138,12 +144,12 @@ test('any flipped byte of a table is detected on reading, and never yields a wro
           if (answer === 'damaged') noticed = true;
           else assert.equal(answer, records[i], what);
         }
-        const never = new ForgetfulSource(new SimRandom(1), 1);
+        const never = new EvictingBlockSource(new SimRandom(1), 1);
         requirePrefix(walk(table, never, entries.length), forwards, what);
         assert.ok(noticed, what);
         table.close();
       }
-      world.disk.flipBit(PATH, offset, offset % 8);
+      world.disk.flipBit(TABLE_PATH, offset, offset % 8);
     }
     assert.deepEqual(lookups(openTable(world.disk), entries), records, 'undamaged, it answers');
   }
@@ -151,7 +157,7 @@ test('any flipped byte of a table is detected on reading, and never yields a wro
 
 test('a table that is truncated or has trailing bytes is reported as damaged', () => {
   const { world, fileBytes } = bench(SHAPES[2] as Shape, 2);
-  const file = world.disk.open(PATH);
+  const file = world.disk.open(TABLE_PATH);
   file.writeNow(Uint8Array.of(0), 0, 1, fileBytes);
   assert.equal(
     damagedOr(() => openTable(world.disk)),
@@ -178,7 +184,7 @@ class CorruptSource implements BlockSource {
   }
 
   peek(_owner: BlockOwner, handle: BlockHandle): Uint8Array {
-    const block = load(this.#table, { owner: this.#table, handle }).slice();
+    const block = loadBlock(this.#table, { owner: this.#table, handle }).slice();
     for (let n = this.#random.below(3); n > 0; n -= 1) {
       // Half of the changes hit the last 12 bytes, which hold the fields needed to parse the rest of the block.
       const at = this.#random.chance(0.5)
@@ -201,7 +207,7 @@ test('malformed blocks with valid checksums never cause a crash or a hang', () =
     const source = new CorruptSource(table, new SimRandom(seed));
     const lookup = new TableLookup();
     for (const { key } of entries) {
-      const code = damagedOr(() => table.find(lookup.aim(key, 0, key.length, hashOf(key)), source));
+      const code = damagedOr(() => table.find(lookup.pointAt(key, 0, key.length, hashOf(key)), source));
       if (code === 'damaged') damaged += 1;
     }
     // An entry takes at least three bytes, which bounds the number of entries that even a corrupt table can yield.
@@ -215,19 +221,19 @@ test('a block from another table or another offset fails its checksum', () => {
   const table = openTable(world.disk);
   const lookup = new TableLookup();
   const key = table.meta.lastKey;
-  assert.equal(table.find(lookup.aim(key, 0, key.length, hashOf(key)), { peek: () => undefined }), NEEDS_DISK);
+  assert.equal(table.find(lookup.pointAt(key, 0, key.length, hashOf(key)), { peek: () => undefined }), NEEDS_DISK);
   const { handle } = lookup.wants as { handle: BlockHandle };
   const bytes = new Uint8Array(handle.storedBytes);
   table.file.readNow(bytes, 0, bytes.length, handle.offset);
   const check = (owner: BlockOwner, at: BlockHandle): unknown =>
     damagedOr(() => checkBlock(bytes, 0, bytes.length, owner, at, compressor).length > 0);
   assert.equal(check(table, handle), true);
-  assert.equal(check({ number: 7, path: PATH, seed: table.seed ^ 1 }, handle), 'damaged');
+  assert.equal(check({ number: 7, path: TABLE_PATH, seed: table.seed ^ 1 }, handle), 'damaged');
   assert.equal(check(table, { ...handle, offset: handle.offset + 1 }), 'damaged');
   assert.equal(check(table, { ...handle, offset: handle.offset + 2 ** 32 }), 'damaged');
   assert.equal(check(table, { ...handle, storedBytes: handle.storedBytes - 1 }), 'damaged');
   assert.equal(
-    damagedOr(() => Table.open(world.disk, PATH, 8, compressor)),
+    damagedOr(() => Table.open(world.disk, TABLE_PATH, 8, compressor)),
     'damaged',
     'a table under the number of another',
   );
@@ -238,10 +244,10 @@ function fail(): never {
 }
 
 test('a block trailer with a valid checksum but invalid fields is reported as damage', () => {
-  const owner = { number: 7, path: PATH, seed: 5 };
+  const owner = { number: 7, path: TABLE_PATH, seed: 5 };
   const sealed = (codec: number, type: number, rawBytes: number, unpack: Compressor = compressor): unknown => {
     const bytes = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
-    sealBlock(bytes, 0, 20, { codec, type, rawBytes }, placedSeed(owner.seed, 64));
+    sealBlock(bytes, 0, 20, { codec, type, rawBytes }, checksumSeedAt(owner.seed, 64));
     const handle = { offset: 64, storedBytes: bytes.length, type: BLOCK_DATA };
     return damagedOr(() => checkBlock(bytes, 0, bytes.length, owner, handle, unpack).length);
   };
@@ -256,7 +262,7 @@ test('a block trailer with a valid checksum but invalid fields is reported as da
   assert.equal(sealed(0, 6, 20), 'damaged');
   assert.equal(sealed(0, 3, 20), 'damaged', 'an index where data belong');
   const reserved = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
-  sealBlock(reserved, 0, 20, { codec: 0, type: BLOCK_DATA, rawBytes: 20 }, placedSeed(owner.seed, 64));
+  sealBlock(reserved, 0, 20, { codec: 0, type: BLOCK_DATA, rawBytes: 20 }, checksumSeedAt(owner.seed, 64));
   writeU32(reserved, 20, 0x10000 | (BLOCK_DATA << 8));
   const handle = { offset: 64, storedBytes: reserved.length };
   assert.throws(() => checkBlock(reserved, 0, reserved.length, owner, handle, compressor), DamageError);
@@ -267,11 +273,11 @@ test('a key outside the key range of a table is absent without a disk read', () 
   const table = openTable(world.disk);
   const lookup = new TableLookup();
   for (const key of [engineKey('', 0).fill(0), engineKey('z', 0xffff)]) {
-    assert.equal(table.find(lookup.aim(key, 0, key.length, hashOf(key)), { peek: () => undefined }), 0);
+    assert.equal(table.find(lookup.pointAt(key, 0, key.length, hashOf(key)), { peek: () => undefined }), 0);
     assert.equal(lookup.filterVerdict, 'none');
   }
   const { key } = entries[3] as Entry;
-  const found = find(table, new ForgetfulSource(new SimRandom(1), 0), key);
+  const found = find(table, new EvictingBlockSource(new SimRandom(1), 0), key);
   assert.deepEqual([found?.filterVerdict, found?.found], ['maybe', true]);
 });
 
@@ -285,11 +291,11 @@ test('a cursor skips blocks in a dropped key range without reading them', () => 
       const source: BlockSource = {
         peek(_owner, handle) {
           read.push(handle.offset);
-          if (handle.offset === offset) throw new DamageError(PATH, handle.offset, 'it is damaged');
-          return load(table, { owner: table, handle });
+          if (handle.offset === offset) throw new DamageError(TABLE_PATH, handle.offset, 'it is damaged');
+          return loadBlock(table, { owner: table, handle });
         },
       };
-      const outside = entries.filter(({ key }) => !meets(range, key, key)).map(({ record }) => hex(record));
+      const outside = entries.filter(({ key }) => !overlapsKeys(range, key, key)).map(({ record }) => hex(record));
       const holes = [range];
       const cursor = new BoundedCursor(new TableCursor(table, source, holes), { from: new Uint8Array(0) }, holes);
       const edge = new Uint8Array(7);

@@ -9,33 +9,33 @@ import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { OperationKind } from '@torc/sim/disk/faults';
 import { SimRandom } from '@torc/sim/random';
 import { readBlockLater } from '../../src/sstable/block-io.ts';
-import { WRITE_PIECE_BYTES } from '../../src/sstable/limits.ts';
+import { MIN_WRITE_BYTES } from '../../src/sstable/limits.ts';
 import { tableName, tableNumbers } from '../../src/sstable/names.ts';
-import type { BlockWant } from '../../src/cursor.ts';
+import type { BlockRequest } from '../../src/cursor.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
 import { TableWriter } from '../../src/sstable/table-writer.ts';
 import {
   compressor,
   engineKey,
   type Entry,
-  FILE,
+  TABLE_FILE,
   find,
-  ForgetfulSource,
+  EvictingBlockSource,
   hashOf,
   openTable,
-  PATH,
+  TABLE_PATH,
   randomEntries,
   SETTINGS,
   writeTable,
   World,
-} from './bench.ts';
+} from './table-fixture.ts';
 
 const ENTRIES = randomEntries(new SimRandom(3), 2000, 600);
 
 function write(world: World): 'written' | 'failed' {
   let writer: TableWriter | undefined;
   try {
-    writer = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
+    writer = new TableWriter({ disk: world.disk, compressor }, TABLE_FILE, SETTINGS);
     for (const { key, record } of ENTRIES) writer.add(key, 0, key.length, record, 0, record.length);
     writer.finish();
     return 'written';
@@ -66,7 +66,7 @@ test('a finished table survives a power failure intact, despite short writes', (
   world.disk.syncDirectory('');
   world.disk = world.disk.restart('dropped');
   const table = openTable(world.disk);
-  const source = new ForgetfulSource(new SimRandom(1), 0);
+  const source = new EvictingBlockSource(new SimRandom(1), 0);
   for (const { key, record } of ENTRIES) {
     const found = find(table, source, key);
     assert.deepEqual(found?.recordBytes.slice(found.recordStart, found.recordEnd), record);
@@ -88,9 +88,9 @@ test('an I/O error while reading a table throws a DiskError, not a DamageError',
   }
   const table = openTable(world.disk);
   const { key } = ENTRIES[4] as Entry;
-  const lookup = new TableLookup().aim(key, 0, key.length, hashOf(key));
+  const lookup = new TableLookup().pointAt(key, 0, key.length, hashOf(key));
   table.find(lookup, { peek: () => undefined });
-  const { handle } = lookup.wants as BlockWant;
+  const { handle } = lookup.wants as BlockRequest;
   world.disk.faults.failNth('read');
   await assert.rejects(world.scheduler.settle(readBlockLater(table.file, table, handle, compressor)), DiskError);
   assert.ok((await world.scheduler.settle(readBlockLater(table.file, table, handle, compressor))).length > 0);
@@ -112,7 +112,7 @@ test('the table writer writes at least 256 KiB at a time, except at the end', ()
   };
   const meta = writeTable(counting as Disk, ENTRIES);
   assert.ok(lengths.length > 1);
-  for (const length of lengths.slice(0, -1)) assert.ok(length >= WRITE_PIECE_BYTES);
+  for (const length of lengths.slice(0, -1)) assert.ok(length >= MIN_WRITE_BYTES);
   assert.equal(
     lengths.reduce((sum, length) => sum + length, 0),
     meta.fileBytes,
@@ -121,7 +121,7 @@ test('the table writer writes at least 256 KiB at a time, except at the end', ()
 
 test('the table writer rejects unsorted keys, invalid entry sizes and an empty table', () => {
   const world = new World();
-  const writer = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
+  const writer = new TableWriter({ disk: world.disk, compressor }, TABLE_FILE, SETTINGS);
   assert.throws(() => writer.finish(), { name: 'InvariantError' });
   const { record } = ENTRIES[0] as Entry;
   const add = (key: Uint8Array, bytes = record): void => writer.add(key, 0, key.length, bytes, 0, bytes.length);
@@ -133,7 +133,7 @@ test('the table writer rejects unsorted keys, invalid entry sizes and an empty t
   assert.throws(() => add(new Uint8Array(64 * 1024 + 7).fill(255)), { name: 'InvariantError' });
   writer.abandon();
   assert.deepEqual(world.names(), []);
-  const senseless = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
+  const senseless = new TableWriter({ disk: world.disk, compressor }, TABLE_FILE, SETTINGS);
   senseless.add(engineKey('b'), 0, 7, new Uint8Array(40).fill(255), 0, 40);
   assert.throws(() => senseless.finish(), { name: 'InvariantError' }, 'stamps that no reader would take');
 });
@@ -149,7 +149,7 @@ test('keys of the maximum size and records larger than the write buffer can be r
   writeTable(world.disk, [{ key: engineKey('first'), record }, ...entries]);
   const table = openTable(world.disk);
   for (const { key, record } of entries) {
-    const found = find(table, new ForgetfulSource(new SimRandom(1), 0), key);
+    const found = find(table, new EvictingBlockSource(new SimRandom(1), 0), key);
     assert.equal(found?.recordEnd, (found?.recordStart ?? 0) + record.length);
   }
 });
@@ -166,7 +166,7 @@ test('the table properties match the tombstones, stamps and expiry times of its 
     [meta.parts, meta.tombstones, meta.lowStamp, meta.highStamp, meta.expiring, meta.lowExpiryMs, meta.highExpiryMs],
     [0, flags, Math.min(...stamps), Math.max(...stamps), expiries.length, Math.min(...expiries), Math.max(...expiries)],
   );
-  assert.equal(meta.fileBytes, world.disk.inspect().find(({ path }) => path === PATH)?.sizeBytes);
+  assert.equal(meta.fileBytes, world.disk.inspect().find(({ path }) => path === TABLE_PATH)?.sizeBytes);
 });
 
 test('table file names encode their number, and malformed names are ignored', () => {

@@ -11,13 +11,13 @@ import {
   engineKey,
   type Entry,
   find,
-  ForgetfulSource,
+  EvictingBlockSource,
   openTable,
-  PATH,
+  TABLE_PATH,
   recordOf,
   World,
   writeTable,
-} from './bench.ts';
+} from './table-fixture.ts';
 
 const DOCUMENT = new URL('../../../../docs/internals/formats/table.md', import.meta.url);
 
@@ -46,17 +46,17 @@ test('the table writer produces exactly the example in the format document', () 
   const world = new World();
   const meta = writeTable(world.disk, ENTRIES);
   const bytes = new Uint8Array(meta.fileBytes);
-  world.disk.open(PATH).readNow(bytes, 0, bytes.length, 0);
+  world.disk.open(TABLE_PATH).readNow(bytes, 0, bytes.length, 0);
   assert.equal(Buffer.from(bytesOfExample()).toString('hex'), Buffer.from(bytes).toString('hex'));
 });
 
 test('the example table in the format document can be read back', () => {
   const world = new World();
   const bytes = bytesOfExample();
-  const file = world.disk.create(PATH);
+  const file = world.disk.create(TABLE_PATH);
   for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
   const table = openTable(world.disk);
-  const source = new ForgetfulSource(new SimRandom(1), 0);
+  const source = new EvictingBlockSource(new SimRandom(1), 0);
   for (const { key, record } of ENTRIES) {
     const found = find(table, source, key);
     assert.deepEqual(found?.recordBytes.slice(found.recordStart, found.recordEnd), record);

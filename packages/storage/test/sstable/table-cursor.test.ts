@@ -8,15 +8,15 @@ import {
   type Entry,
   engineKey,
   find,
-  ForgetfulSource,
-  load,
+  EvictingBlockSource,
+  loadBlock,
   openTable,
   randomEntries,
   SETTINGS,
-  sorted,
+  sortedUnique,
   World,
   writeTable,
-} from './bench.ts';
+} from './table-fixture.ts';
 
 const LIMITS = { entries: 30, dataBytes: 1 << 20 };
 const SMALL_BLOCKS = { ...SETTINGS, blockBytes: 500 };
@@ -26,7 +26,7 @@ test('a table cursor is at its end before its first seek and after its last entr
   const entries = randomEntries(new SimRandom(1), 20);
   writeTable(world.disk, entries);
   const table = openTable(world.disk);
-  const cursor = new TableCursor(table, { peek: (_owner, handle) => load(table, { owner: table, handle }) });
+  const cursor = new TableCursor(table, { peek: (_owner, handle) => loadBlock(table, { owner: table, handle }) });
   assert.equal(cursor.next(), AT_END);
   const { key } = entries.at(-1) as Entry;
   assert.equal(cursor.seek(key, 0, key.length), AT_ENTRY);
@@ -48,7 +48,7 @@ test('a scan without a cache loads each data block and index block once', () => 
   while (code !== AT_END) {
     if (code === NEEDS_DISK) {
       loads += 1;
-      cursor.provide(load(table, cursor.wants));
+      cursor.provide(loadBlock(table, cursor.wants));
       if (seen === 0) code = cursor.seek(edge, 0, 7);
     } else seen += 1;
     if (seen > 0) code = cursor.next();
@@ -65,7 +65,7 @@ test('a scan of cached blocks does not look up the index block again for every d
   const cursor = new TableCursor(table, {
     peek(_owner, handle) {
       peeks += 1;
-      return load(table, { owner: table, handle });
+      return loadBlock(table, { owner: table, handle });
     },
   });
   cursor.seek(table.meta.firstKey, 0, table.meta.firstKey.length);
@@ -82,7 +82,7 @@ test('a scan is unaffected when the block source overwrites blocks that it retur
   let given: Uint8Array[] = [];
   const cursor = new TableCursor(table, {
     peek(_owner, handle) {
-      const block = load(table, { owner: table, handle });
+      const block = loadBlock(table, { owner: table, handle });
       given.push(block);
       return block;
     },
@@ -102,11 +102,11 @@ test('a scan is unaffected when the block source overwrites blocks that it retur
 
 test('a lookup does not match a prefix-compressed entry that only has the same suffix as the key', () => {
   const { record } = randomEntries(new SimRandom(4), 1)[0] as Entry;
-  const entries = sorted(['aba', 'ac', 'acc', 'b'].map((name) => ({ key: engineKey(`{t}${name}`), record })));
+  const entries = sortedUnique(['aba', 'ac', 'acc', 'b'].map((name) => ({ key: engineKey(`{t}${name}`), record })));
   const world = new World();
   writeTable(world.disk, entries, { ...SETTINGS, filterBitsPerKey: 0 });
   const table = openTable(world.disk);
-  const source = new ForgetfulSource(new SimRandom(1), 0);
+  const source = new EvictingBlockSource(new SimRandom(1), 0);
   for (const name of ['abc', 'abab', 'ab', 'acb', 'a', 'accc']) {
     assert.equal(find(table, source, engineKey(`{t}${name}`)), undefined, name);
   }

@@ -12,15 +12,15 @@ import {
   type Entry,
   engineKey,
   find,
-  ForgetfulSource,
-  load,
-  NUMBER,
+  EvictingBlockSource,
+  loadBlock,
+  TABLE_NUMBER,
   openTable,
   randomEntries,
   SETTINGS,
   writeTable,
   World,
-} from './bench.ts';
+} from './table-fixture.ts';
 
 interface Shape {
   readonly count: number;
@@ -74,12 +74,12 @@ class Walk {
   readonly #cursor: TableCursor;
   readonly #table: Table;
   readonly #entries: readonly Entry[];
-  readonly #source: ForgetfulSource;
+  readonly #source: EvictingBlockSource;
   readonly #random: SimRandom;
   #givesUp = true;
   at = -1;
 
-  constructor(table: Table, entries: readonly Entry[], source: ForgetfulSource, random: SimRandom) {
+  constructor(table: Table, entries: readonly Entry[], source: EvictingBlockSource, random: SimRandom) {
     this.#cursor = new TableCursor(table, source);
     this.#table = table;
     this.#entries = entries;
@@ -106,7 +106,7 @@ class Walk {
     let code = call();
     for (let loads = 0; code === NEEDS_DISK; loads += 1) {
       assert.ok(loads < 4, 'each block is wanted once');
-      const block = load(this.#table, this.#cursor.wants);
+      const block = loadBlock(this.#table, this.#cursor.wants);
       if (this.#random.chance(0.5)) this.#source.blocks.set(this.#cursor.wants?.handle.offset ?? 0, block);
       // Occasionally abandon the call. The cursor has not moved, so `next` must return the entry after the current one.
       if (this.at >= 0 && this.#givesUp && this.#random.chance(0.1)) {
@@ -130,7 +130,7 @@ class Walk {
 }
 
 function checkMeta(meta: TableMeta, entries: readonly Entry[]): void {
-  assert.equal(meta.number, NUMBER);
+  assert.equal(meta.number, TABLE_NUMBER);
   assert.equal(meta.entries, entries.length);
   assert.deepEqual(meta.firstKey, entries[0]?.key);
   assert.deepEqual(meta.lastKey, entries.at(-1)?.key);
@@ -151,7 +151,7 @@ test('lookups, seeks and scans of random tables match a sorted array', () => {
     checkMeta(meta, entries);
     const table = openTable(world.disk);
     assert.deepEqual(table.meta, meta);
-    const source = new ForgetfulSource(random, random.pick([0, 0.3]));
+    const source = new EvictingBlockSource(random, random.pick([0, 0.3]));
     for (let n = 0; n < 60; n += 1) {
       const key = probeKey(random, entries);
       const expected = entries.find((entry) => compareKeys(entry.key, key) === 0);
@@ -159,10 +159,10 @@ test('lookups, seeks and scans of random tables match a sorted array', () => {
       assert.deepEqual(found?.recordBytes.slice(found.recordStart, found.recordEnd), expected?.record, `seed ${seed}`);
     }
     for (const chance of [0, 0.3, 1]) {
-      const walk = new Walk(table, entries, new ForgetfulSource(random, chance), random);
+      const walk = new Walk(table, entries, new EvictingBlockSource(random, chance), random);
       for (let n = 0; n < 60; n += 1) walk.step();
     }
-    new Walk(table, entries, new ForgetfulSource(random, 1), random).all();
+    new Walk(table, entries, new EvictingBlockSource(random, 1), random).all();
     table.close();
   }
 });
@@ -177,7 +177,7 @@ test('a large table is split into index partitions of 4,096 entries, each with i
   assert.ok(table.pinnedBytes < 1000, 'only the top index stays in memory');
   const perKey = (meta.filterBytes * 8) / entries.length;
   assert.ok(perKey > 10 && perKey < 10.1);
-  const source = new ForgetfulSource(new SimRandom(1), 0);
+  const source = new EvictingBlockSource(new SimRandom(1), 0);
   for (let i = 0; i < entries.length; i += 499) assert.ok(find(table, source, (entries[i] as Entry).key)?.found);
   assert.ok(source.blocks.size < meta.blocks);
 });

@@ -1,12 +1,12 @@
 /** Loads data directories that are kept as fixtures, and the listings of their expected contents. */
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Engine } from '../../src/engine.ts';
-import { keyOf, recordUnder, World } from './world.ts';
+import { keyOf, readRecord, World } from './world.ts';
 
 const FIXTURES = new URL('../fixtures/', import.meta.url);
 
 /** Creates a simulated disk with synced copies of a fixture directory's files. */
-export function worldWith(directory: string): World {
+export function worldFromFixture(directory: string): World {
   const world = new World({ seed: directory });
   for (const name of readdirSync(new URL(`${directory}/`, FIXTURES))) {
     const bytes = new Uint8Array(readFileSync(new URL(`${directory}/${name}`, FIXTURES)));
@@ -40,7 +40,7 @@ export function listingOf(engine: Engine, expected: readonly string[]): string[]
 }
 
 function describe(engine: Engine, bucket: number, key: string): string {
-  const record = recordUnder(engine, keyOf(key, bucket));
+  const record = readRecord(engine, keyOf(key, bucket));
   if (record === undefined) return 'absent';
   return record.siblings
     .map(({ dot, tombstone, expiresAtMs, value }) => {
@@ -51,7 +51,7 @@ function describe(engine: Engine, bucket: number, key: string): string {
 }
 
 /** Counts the values that a listing has in one database. */
-export function valuesIn(expected: readonly string[], bucket: number): number {
+export function countListedValues(expected: readonly string[], bucket: number): number {
   return expected.filter((line) => line.startsWith(`${bucket} `) && /^[^,]*, written/.test(line)).length;
 }
 

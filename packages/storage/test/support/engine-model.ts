@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict';
 import { compareBytes } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
+import { isLive } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { LogListener } from '../../src/commit-log/commit-log.ts';
-import type { ForgetRule } from '../../src/compaction/forget-rule.ts';
+import type { PurgeRule } from '../../src/compaction/purge-rule.ts';
 import type { Engine } from '../../src/engine.ts';
 import { writeKeyPrefix } from '../../src/key.ts';
-import { keyOf, recordUnder } from './world.ts';
+import { keyOf, readRecord } from './world.ts';
 
 export interface ModelKey {
   readonly name: string;
@@ -34,7 +34,7 @@ export function modelKey(name: string, bucket: number): ModelKey {
 export class EngineModel implements LogListener {
   readonly keys: readonly ModelKey[];
   /** Returns the current rule for which records a compaction may purge. */
-  rule: () => ForgetRule = () => ({ horizon: 0, wallMs: 0 });
+  rule: () => PurgeRule = () => ({ horizon: 0, wallMs: 0 });
   records: Records = new Map();
   #durable: Records = new Map();
   /** Each batch that is not yet known to be durable, with the records as they were before it. Oldest first. */
@@ -72,9 +72,9 @@ export class EngineModel implements LogListener {
    * the key, the model drops it too.
    */
   agree(engine: Engine, key: ModelKey): TorcRecord | undefined {
-    const shown = recordUnder(engine, keyOf(key.name, key.bucket));
+    const shown = readRecord(engine, keyOf(key.name, key.bucket));
     const expected = this.records.get(key);
-    if (shown === undefined && expected !== undefined && this.#mayBeForgotten(expected)) this.#forget(key);
+    if (shown === undefined && expected !== undefined && this.#isPurgeable(expected)) this.#forget(key);
     else assert.ok(same(shown, expected), `${key.bucket} ${key.name}: ${brief(shown)} instead of ${brief(expected)}`);
     return this.records.get(key);
   }
@@ -96,7 +96,7 @@ export class EngineModel implements LogListener {
   /**
    * Asserts that the state after a crash is the result of a prefix of the batches that includes every durable batch.
    */
-  survived(engine: Engine): void {
+  checkAfterCrash(engine: Engine): void {
     const states = [this.#durable, ...this.#open.slice(1).map(({ before }) => before), this.records];
     const left = states.find((records) => this.keys.every((key) => this.#fits(engine, key, records.get(key))));
     if (left === undefined) {
@@ -117,11 +117,11 @@ export class EngineModel implements LogListener {
   }
 
   #fits(engine: Engine, key: ModelKey, expected: TorcRecord | undefined): boolean {
-    const shown = recordUnder(engine, keyOf(key.name, key.bucket));
-    return same(shown, expected) || (shown === undefined && expected !== undefined && this.#mayBeForgotten(expected));
+    const shown = readRecord(engine, keyOf(key.name, key.bucket));
+    return same(shown, expected) || (shown === undefined && expected !== undefined && this.#isPurgeable(expected));
   }
 
-  #mayBeForgotten({ siblings }: TorcRecord): boolean {
+  #isPurgeable({ siblings }: TorcRecord): boolean {
     const { horizon, wallMs } = this.rule();
     return siblings.every((sibling) => !isLive(sibling, wallMs) && sibling.dot.stamp <= horizon);
   }

@@ -6,8 +6,8 @@ export class SyncCounter implements Disk {
   later = 0;
   directoriesNow = 0;
   directoriesLater = 0;
-  underWay = 0;
-  mostUnderWay = 0;
+  inFlight = 0;
+  maxInFlight = 0;
   readonly #disk: Disk;
 
   constructor(disk: Disk) {
@@ -64,7 +64,7 @@ export class SyncCounter implements Disk {
     return {
       path: file.path,
       sizeBytes: () => file.sizeBytes(),
-      nameCount: () => file.nameCount(),
+      linkCount: () => file.linkCount(),
       readNow: (...range) => file.readNow(...range),
       readLater: (...range) => file.readLater(...range),
       writeNow: (...range) => file.writeNow(...range),
@@ -77,10 +77,10 @@ export class SyncCounter implements Disk {
       },
       syncLater: () => {
         this.later += 1;
-        this.underWay += 1;
-        this.mostUnderWay = Math.max(this.mostUnderWay, this.underWay);
+        this.inFlight += 1;
+        this.maxInFlight = Math.max(this.maxInFlight, this.inFlight);
         return file.syncLater().finally(() => {
-          this.underWay -= 1;
+          this.inFlight -= 1;
         });
       },
     };

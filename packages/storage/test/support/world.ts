@@ -7,7 +7,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { winnerIsTombstone } from '@torc/base/record/single';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
 import { type DiskImage, SimDisk, type SimDiskOptions } from '@torc/sim/disk/disk';
@@ -17,7 +17,7 @@ import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import type { LogListener } from '../../src/commit-log/commit-log.ts';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '../../src/commit-log/entry.ts';
+import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '../../src/commit-log/entry.ts';
 import type { EnginePorts } from '../../src/engine-parts.ts';
 import { Engine } from '../../src/engine.ts';
 import { storageJobs } from '../../src/jobs.ts';
@@ -28,7 +28,7 @@ import { RecordView } from '../../src/read/record-view.ts';
 /**
  * Engine options without automatic flushes or log preallocation, because many tests check only the log and file sizes.
  */
-export const SMALL: EngineOptions = {
+export const TEST_ENGINE_OPTIONS: EngineOptions = {
   segmentBytes: 1 << 20,
   aheadBytes: 0,
   syncEveryMs: 0,
@@ -49,7 +49,7 @@ export const SMALL: EngineOptions = {
 };
 
 /** Records the events that a log or an engine reports to its listener, as readable lines. */
-export class Events implements LogListener {
+export class RecordingListener implements LogListener {
   readonly lines: string[] = [];
 
   durable(batch: number): void {
@@ -81,7 +81,7 @@ export class World {
   clock: SimClock;
   disk: SimDisk;
   jobMs: readonly [least: number, most: number];
-  #lives = 0;
+  #incarnations = 0;
 
   constructor(options: WorldOptions = {}) {
     const { seed = 1, cruelty = 0, planted = [], jobMs = [0.1, 2], ...disk } = options;
@@ -99,9 +99,9 @@ export class World {
 
   /** Creates the I/O interfaces for one start of an engine. Killing the clock also stops the background worker. */
   ports(): EnginePorts {
-    this.#lives += 1;
+    this.#incarnations += 1;
     const { clock, disk, probe, jobMs } = this;
-    const random = this.random.fork(`life ${this.#lives}`);
+    const random = this.random.fork(`life ${this.#incarnations}`);
     const compressor = new SimCompressor();
     const jobs = storageJobs({ disk, compressor, clock, probe });
     const executor = new SimExecutor({ clock, random: random.fork('executor'), jobs, takesMs: jobMs });
@@ -123,15 +123,15 @@ export class World {
     this.disk = this.disk.restartProcess({ clock: this.clock });
   }
 
-  open(options: Partial<EngineOptions> = {}, events: LogListener = new Events()): Promise<Engine> {
+  open(options: Partial<EngineOptions> = {}, events: LogListener = new RecordingListener()): Promise<Engine> {
     return this.scheduler.settle(this.opening(options, events));
   }
 
   /**
    * Like `open`, but does not run the scheduler. Use it inside another `settle` call, because those cannot be nested.
    */
-  opening(options: Partial<EngineOptions> = {}, events: LogListener = new Events()): Promise<Engine> {
-    return Engine.open(this.ports(), { ...SMALL, ...options }, events);
+  opening(options: Partial<EngineOptions> = {}, events: LogListener = new RecordingListener()): Promise<Engine> {
+    return Engine.open(this.ports(), { ...TEST_ENGINE_OPTIONS, ...options }, events);
   }
 
   /** Ends the event-loop turn, which also ends the open write batch. */
@@ -146,7 +146,7 @@ export class World {
 
 export function keyOf(bytes: Uint8Array | string, bucket = 0): EngineKey {
   const raw = typeof bytes === 'string' ? asciiBytes(bytes) : bytes;
-  return new EngineKey().aim(bucket, raw, 0, raw.length);
+  return new EngineKey().pointAt(bucket, raw, 0, raw.length);
 }
 
 /** A record with one version; without a value, a tombstone. */
@@ -182,7 +182,7 @@ export function put(engine: Engine, key: EngineKey, record: TorcRecord, { merges
     const bytes = encodeRecord(after);
     const ref = engine.stage(key, view, bytes.length, found);
     engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
-    const change = had === has ? SAME_VALUES : has ? ADDS_VALUE : REMOVES_VALUE;
+    const change = had === has ? KEY_COUNT_UNCHANGED : has ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
     engine.publish(ref, key, view, change);
     return ref;
   });
@@ -192,13 +192,13 @@ function decode({ bytes, start, end }: RecordView): TorcRecord {
   return decodeRecord(bytes, start, end);
 }
 
-export function recordUnder(engine: Engine, key: EngineKey): TorcRecord | undefined {
+export function readRecord(engine: Engine, key: EngineKey): TorcRecord | undefined {
   const view = new RecordView();
   return engine.withLoaded(() => (engine.read(key, view) ? decode(view) : undefined));
 }
 
 /** Returns the value of the key's winning version as text, or `undefined` if the key is absent or deleted. */
-export function valueUnder(engine: Engine, key: EngineKey | string): string | undefined {
-  const winner = recordUnder(engine, typeof key === 'string' ? keyOf(key) : key)?.siblings[0];
+export function readValue(engine: Engine, key: EngineKey | string): string | undefined {
+  const winner = readRecord(engine, typeof key === 'string' ? keyOf(key) : key)?.siblings[0];
   return winner === undefined || winner.tombstone === true ? undefined : String.fromCharCode(...winner.value);
 }

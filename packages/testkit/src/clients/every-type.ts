@@ -30,7 +30,7 @@ export interface KeyContents {
 }
 
 /** The start of the year 2100. */
-export const FAR_AHEAD_MS = 4_102_444_800_000;
+export const FAR_FUTURE_MS = 4_102_444_800_000;
 
 type Word = string | number;
 
@@ -44,7 +44,7 @@ const LONG = [63, 64, 125, 126, 253, 254, 4095, 4096, 16_377, 16_378, 16_379, 16
 const SCORES = ['0', '1', '-1', '0.1', '-2.5e-300', '1e300', '9007199254740992', '3.141592653589793', 'inf', '-inf'];
 
 /** Sends a command, and fails on an error reply. */
-export async function run(client: RawClient, ...words: readonly (Word | Uint8Array)[]): Promise<Reply> {
+export async function runCommand(client: RawClient, ...words: readonly (Word | Uint8Array)[]): Promise<Reply> {
   const reply = await attempt(client, words);
   assert.ok(!(reply instanceof ErrorReply), `${String(words[0])}: ${JSON.stringify(reply)}`);
   return reply;
@@ -77,10 +77,10 @@ export async function writeEveryType(client: RawClient): Promise<void> {
     ...['string:1', 'list:large', 'set:small', 'zset:large', 'hash:large', 'stream:large'].map((key, at) => [
       'PEXPIREAT',
       key,
-      FAR_AHEAD_MS + at * 1_000_000,
+      FAR_FUTURE_MS + at * 1_000_000,
     ]),
   ];
-  await Promise.all(commands.map((words) => run(client, ...words)));
+  await Promise.all(commands.map((words) => runCommand(client, ...words)));
 }
 
 function streamCommands(): Word[][] {
@@ -109,23 +109,23 @@ function streamCommands(): Word[][] {
 
 /** Adds hashes with field expiries. Call it after `writeEveryType`. */
 export async function writeFieldExpiries(client: RawClient): Promise<void> {
-  await run(client, 'HSET', 'hash:expiring', 'a', 1, 'b', 2);
+  await runCommand(client, 'HSET', 'hash:expiring', 'a', 1, 'b', 2);
   for (const [key, ...fields] of [
     ['hash:expiring', 'a', 'b'],
     ['hash:small', '12', '007'],
     ['hash:large', 'element 5', 'element 2999'],
   ] as const) {
     for (const [at, field] of fields.entries()) {
-      await run(client, 'HPEXPIREAT', key, FAR_AHEAD_MS - 1 - at * 5_000_000_000, 'FIELDS', 1, field);
+      await runCommand(client, 'HPEXPIREAT', key, FAR_FUTURE_MS - 1 - at * 5_000_000_000, 'FIELDS', 1, field);
     }
   }
 }
 
 /** Reads the selected database. The client must use RESP2. */
-export async function contentsOf(client: RawClient): Promise<Map<string, KeyContents>> {
+export async function readDatabaseContents(client: RawClient): Promise<Map<string, KeyContents>> {
   const contents = new Map<string, KeyContents>();
-  for (const key of plain(await run(client, 'KEYS', '*')) as string[]) {
-    const type = (await run(client, 'TYPE', key)) as string;
+  for (const key of plain(await runCommand(client, 'KEYS', '*')) as string[]) {
+    const type = (await runCommand(client, 'TYPE', key)) as string;
     contents.set(key, { type, expiresAtMs: await expiryOf(client, key), value: await valueOf(client, key, type) });
   }
   return contents;
@@ -135,13 +135,13 @@ async function expiryOf(client: RawClient, key: string): Promise<number | undefi
   const exact = await attempt(client, ['PEXPIRETIME', key]);
   if (typeof exact === 'number') return exact < 0 ? undefined : exact;
   // Redis 6.2 has only the remaining time. The expiries above are multiples of 100 s.
-  const leftMs = (await run(client, 'PTTL', key)) as number;
+  const leftMs = (await runCommand(client, 'PTTL', key)) as number;
   return leftMs < 0 ? undefined : Math.round((Date.now() + leftMs) / 100_000) * 100_000;
 }
 
 async function valueOf(client: RawClient, key: string, type: string): Promise<KeyContents['value']> {
-  const strings = async (...words: Word[]): Promise<string[]> => plain(await run(client, ...words)) as string[];
-  if (type === 'string') return plain(await run(client, 'GET', key)) as string;
+  const strings = async (...words: Word[]): Promise<string[]> => plain(await runCommand(client, ...words)) as string[];
+  if (type === 'string') return plain(await runCommand(client, 'GET', key)) as string;
   if (type === 'list') return strings('LRANGE', key, 0, -1);
   if (type === 'set') return new Set(await strings('SMEMBERS', key));
   if (type === 'stream') return streamOf(await strings('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0));

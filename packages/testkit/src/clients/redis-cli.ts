@@ -27,7 +27,7 @@ export async function redisCli(port: number, args: readonly string[], input: str
 }
 
 /** Runs one command and returns its output without the final newline. Throws if redis-cli itself fails. */
-export async function cliLine(port: number, ...args: string[]): Promise<string> {
+export async function redisCliOutput(port: number, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await redisCli(port, args);
   if (code !== 0 || stderr !== '') throw new Error(`redis-cli ${args.join(' ')}: exit code ${code}, ${stderr}`);
   return stdout.toString('utf8').replace(/\n$/, '');

@@ -1,9 +1,17 @@
 /** The conformance suite of the `Clock` port. Waits are few and short, because a real clock waits in real time. */
 import { InvariantError } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
-import { type Case, type Closable, expect, expectEqual, expectList, expectThrows, oneCase } from './suite.ts';
+import {
+  type ConformanceCase,
+  type Closable,
+  expect,
+  expectEqual,
+  expectList,
+  expectThrows,
+  defineCase,
+} from './suite.ts';
 
-export interface ClockBench extends Closable {
+export interface ClockFixture extends Closable {
   readonly clock: Clock;
   /** Advances time by at least `ms`, and runs the callbacks that become due. */
   advance(ms: number): Promise<void>;
@@ -12,12 +20,12 @@ export interface ClockBench extends Closable {
   /**
    * Advances time until a timer or other callback of the clock throws an uncaught error, and resolves to that error.
    */
-  escaped(ms: number): Promise<unknown>;
+  nextUncaughtError(ms: number): Promise<unknown>;
 }
 
-const clockCase = oneCase<ClockBench>;
+const clockCase = defineCase<ClockFixture>;
 
-export const CLOCK_CASES: readonly Case<ClockBench>[] = [
+export const CLOCK_CASES: readonly ConformanceCase<ClockFixture>[] = [
   clockCase('monotonic time never goes backwards', async ({ clock, advance }) => {
     let last = clock.monotonicMs();
     for (let i = 0; i < 1000; i++) {
@@ -110,17 +118,20 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
       expectThrows(InvariantError, () => clock.setTimer(ms, () => {}), `delay ${ms}`);
     }
   }),
-  clockCase('onTurnEnd callbacks run once, in order, after the current event and its promises', async ({ clock, advance }) => {
-    const log: string[] = [];
-    clock.setTimer(1, () => {
-      clock.onTurnEnd(() => log.push('end 1'));
-      clock.onTurnEnd(() => log.push('end 2'));
-      void Promise.resolve().then(() => log.push('promise'));
-      log.push('event');
-    });
-    await advance(10);
-    expectList(log, ['event', 'promise', 'end 1', 'end 2'], 'order');
-  }),
+  clockCase(
+    'onTurnEnd callbacks run once, in order, after the current event and its promises',
+    async ({ clock, advance }) => {
+      const log: string[] = [];
+      clock.setTimer(1, () => {
+        clock.onTurnEnd(() => log.push('end 1'));
+        clock.onTurnEnd(() => log.push('end 2'));
+        void Promise.resolve().then(() => log.push('promise'));
+        log.push('event');
+      });
+      await advance(10);
+      expectList(log, ['event', 'promise', 'end 1', 'end 2'], 'order');
+    },
+  ),
   clockCase('an onTurnEnd callback runs without a further event, before later timers', async ({ clock, advance }) => {
     const log: string[] = [];
     clock.setTimer(5, () => log.push('timer'));
@@ -148,27 +159,33 @@ export const CLOCK_CASES: readonly Case<ClockBench>[] = [
     for (let tries = 0; tries < 100 && turns < 1000; tries++) await advance(5);
     expectEqual(turns, 1000, 'turns');
   }),
-  clockCase('an error thrown by a timer is uncaught, and other timers still run', async ({ clock, advance, escaped }) => {
-    let others = 0;
-    const bug = new SyntaxError('a bug of the owner');
-    clock.setTimer(0, () => {
-      throw bug;
-    });
-    clock.setTimer(2, () => others++);
-    expect((await escaped(10)) === bug, 'the error itself escapes');
-    await advance(5);
-    expectEqual(others, 1, 'calls of the other timer');
-  }),
-  clockCase('an error thrown by an onTurnEnd callback is uncaught, and the others run', async ({ clock, advance, escaped }) => {
-    let others = 0;
-    const bug = new SyntaxError('a bug of the owner');
-    clock.onTurnEnd(() => others++);
-    clock.onTurnEnd(() => {
-      throw bug;
-    });
-    clock.onTurnEnd(() => others++);
-    expect((await escaped(10)) === bug, 'the error itself escapes');
-    await advance(5);
-    expectEqual(others, 2, 'calls of the others');
-  }),
+  clockCase(
+    'an error thrown by a timer is uncaught, and other timers still run',
+    async ({ clock, advance, nextUncaughtError }) => {
+      let others = 0;
+      const bug = new SyntaxError('a bug of the owner');
+      clock.setTimer(0, () => {
+        throw bug;
+      });
+      clock.setTimer(2, () => others++);
+      expect((await nextUncaughtError(10)) === bug, 'the error itself escapes');
+      await advance(5);
+      expectEqual(others, 1, 'calls of the other timer');
+    },
+  ),
+  clockCase(
+    'an error thrown by an onTurnEnd callback is uncaught, and the others run',
+    async ({ clock, advance, nextUncaughtError }) => {
+      let others = 0;
+      const bug = new SyntaxError('a bug of the owner');
+      clock.onTurnEnd(() => others++);
+      clock.onTurnEnd(() => {
+        throw bug;
+      });
+      clock.onTurnEnd(() => others++);
+      expect((await nextUncaughtError(10)) === bug, 'the error itself escapes');
+      await advance(5);
+      expectEqual(others, 2, 'calls of the others');
+    },
+  ),
 ];

@@ -4,15 +4,24 @@
  */
 import { CompressorError } from '@torc/base/errors';
 import type { Codec, Compressor } from '@torc/base/ports/compressor';
-import { type Case, type Closable, expect, expectBytes, expectEqual, expectThrows, noise, oneCase } from './suite.ts';
+import {
+  type ConformanceCase,
+  type Closable,
+  expect,
+  expectBytes,
+  expectEqual,
+  expectThrows,
+  pseudoRandomBytes,
+  defineCase,
+} from './suite.ts';
 
-export interface CompressorBench extends Closable {
+export interface CompressorFixture extends Closable {
   readonly compressor: Compressor;
 }
 
-const compressorCase = oneCase<CompressorBench>;
+const compressorCase = defineCase<CompressorFixture>;
 
-export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
+export const COMPRESSOR_CASES: readonly ConformanceCase<CompressorFixture>[] = [
   compressorCase('the codec list includes codec 0, and has only known, distinct codecs', async ({ compressor }) => {
     expect(compressor.codecs.includes(0), 'codec 0 is listed');
     expectEqual(new Set(compressor.codecs).size, compressor.codecs.length, 'codecs listed once');
@@ -30,7 +39,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
     for (const codec of compressor.codecs) {
       const repeated = compressor.compress(codec, repeat('key:0123456789 ', 65536)).length;
       if (codec !== 0) expect(repeated < 65536 / 8, `codec ${codec}: 64 KiB of repetition became ${repeated}`);
-      const grown = compressor.compress(codec, noise(65536)).length;
+      const grown = compressor.compress(codec, pseudoRandomBytes(65536)).length;
       expect(grown <= 65536 * 1.01 + 64, `codec ${codec}: 64 KiB of noise became ${grown}`);
     }
   }),
@@ -42,7 +51,7 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       const copy = packed.slice();
       const output = compressor.decompress(codec, packed, 1000);
       packed.fill(0);
-      compressor.decompress(codec, compressor.compress(codec, noise(1000)), 1000);
+      compressor.decompress(codec, compressor.compress(codec, pseudoRandomBytes(1000)), 1000);
       expectBytes(output, repeat('abcdefgh', 1000), `codec ${codec}: the output`);
       expectBytes(compressor.decompress(codec, copy, 1000), output, `codec ${codec}: the packed bytes`);
     }
@@ -60,8 +69,12 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
   compressorCase('an unknown codec is a CompressorError', async ({ compressor }) => {
     for (const number of [3, 255, -1]) {
       const codec = number as Codec;
-      expectThrows(CompressorError, () => compressor.compress(codec, noise(10)), `compress with ${number}`);
-      expectThrows(CompressorError, () => compressor.decompress(codec, noise(10), 10), `decompress with ${number}`);
+      expectThrows(CompressorError, () => compressor.compress(codec, pseudoRandomBytes(10)), `compress with ${number}`);
+      expectThrows(
+        CompressorError,
+        () => compressor.decompress(codec, pseudoRandomBytes(10), 10),
+        `decompress with ${number}`,
+      );
     }
   }),
   compressorCase('a wrong uncompressed size is a CompressorError', async ({ compressor }) => {
@@ -99,22 +112,20 @@ export const COMPRESSOR_CASES: readonly Case<CompressorBench>[] = [
       expectThrows(CompressorError, () => compressor.decompress(codec, longer, 300), `codec ${codec}`);
     }
   }),
-  compressorCase(
-    'input with a flipped bit yields the stated size or a CompressorError',
-    async ({ compressor }) => {
-      for (const codec of compressor.codecs) {
-        const packed = compressor.compress(codec, mixed());
-        for (let bit = 0; bit < packed.length * 8; bit++) {
-          const damaged = packed.slice();
-          damaged[bit >> 3] = (damaged[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-          checkDamaged(compressor, codec, damaged, 300);
-        }
+  compressorCase('input with a flipped bit yields the stated size or a CompressorError', async ({ compressor }) => {
+    for (const codec of compressor.codecs) {
+      const packed = compressor.compress(codec, mixed());
+      for (let bit = 0; bit < packed.length * 8; bit++) {
+        const damaged = packed.slice();
+        damaged[bit >> 3] = (damaged[bit >> 3] ?? 0) ^ (1 << (bit & 7));
+        checkDamaged(compressor, codec, damaged, 300);
       }
-    },
-  ),
+    }
+  }),
   compressorCase('random input yields the stated size or a CompressorError', async ({ compressor }) => {
     for (const codec of compressor.codecs) {
-      for (let seed = 1; seed <= 300; seed++) checkDamaged(compressor, codec, noise(1 + (seed % 90), seed), 64);
+      for (let seed = 1; seed <= 300; seed++)
+        checkDamaged(compressor, codec, pseudoRandomBytes(1 + (seed % 90), seed), 64);
     }
   }),
 ];
@@ -134,10 +145,10 @@ function inputs(): [name: string, input: Uint8Array][] {
   return [
     ['nothing', new Uint8Array(0)],
     ['one byte', Uint8Array.of(7)],
-    ['twelve bytes', noise(12)],
+    ['twelve bytes', pseudoRandomBytes(12)],
     ['thirteen equal bytes', new Uint8Array(13).fill(5)],
     ['zeros', new Uint8Array(70000)],
-    ['noise', noise(5000)],
+    ['noise', pseudoRandomBytes(5000)],
     ['repetition', repeat('user:1000:name ', 65536)],
     ['far repetition', farRepetition()],
     ['mixed', mixed()],
@@ -151,7 +162,7 @@ function repeat(text: string, length: number): Uint8Array {
 
 /** 300 bytes of alternating random and repetitive data. */
 function mixed(): Uint8Array {
-  const bytes = noise(300);
+  const bytes = pseudoRandomBytes(300);
   bytes.set(repeat('torc', 90), 40);
   bytes.set(bytes.subarray(40, 120), 200);
   return bytes;
@@ -160,6 +171,6 @@ function mixed(): Uint8Array {
 /** Random bytes repeated at distances just under, at and just over 64 KiB, the edge of the LZ4 window. */
 function farRepetition(): Uint8Array {
   const bytes = new Uint8Array(3 * 65536 + 200);
-  for (const at of [0, 65535, 2 * 65535 + 1, 3 * 65535 + 3]) bytes.set(noise(200), at);
+  for (const at of [0, 65535, 2 * 65535 + 1, 3 * 65535 + 3]) bytes.set(pseudoRandomBytes(200), at);
   return bytes;
 }

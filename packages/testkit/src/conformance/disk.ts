@@ -11,11 +11,19 @@
 import { InvariantError } from '@torc/base/assert';
 import { ASYNC_FILE_CASES } from './disk-async.ts';
 import { FILE_CASES } from './disk-file.ts';
-import { type DiskBench, diskCase, readAll, refused, refusedWith, writeAll } from './disk-fixture.ts';
+import { type DiskFixture, diskCase, readAll, expectDiskErrorAt, expectDiskError, writeAll } from './disk-fixture.ts';
 import { LINK_CASES } from './disk-link.ts';
-import { type Case, expect, expectBytes, expectEqual, expectList, expectThrows, noise } from './suite.ts';
+import {
+  type ConformanceCase,
+  expect,
+  expectBytes,
+  expectEqual,
+  expectList,
+  expectThrows,
+  pseudoRandomBytes,
+} from './suite.ts';
 
-const NAME_CASES: readonly Case<DiskBench>[] = [
+const NAME_CASES: readonly ConformanceCase<DiskFixture>[] = [
   diskCase('a fresh disk is empty', async ({ disk }) => {
     expectList(disk.list(''), [], 'names');
   }),
@@ -23,31 +31,31 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     const before = disk.freeBytes();
     expect(before > 0, `${before} bytes free on a fresh disk`);
     const file = disk.create('a');
-    writeAll(file, noise(Math.min(before, 100_000)), 0);
+    writeAll(file, pseudoRandomBytes(Math.min(before, 100_000)), 0);
     expect(disk.freeBytes() >= 0, `${disk.freeBytes()} bytes free`);
   }),
   diskCase('open of a missing file fails with `missing` and the path', async ({ disk }) => {
-    refused('missing', 'no-file', () => disk.open('no-file'));
-    refused('missing', 'no-directory/file', () => disk.open('no-directory/file'));
+    expectDiskErrorAt('missing', 'no-file', () => disk.open('no-file'));
+    expectDiskErrorAt('missing', 'no-directory/file', () => disk.open('no-directory/file'));
   }),
   diskCase('create of an existing file fails with `exists`, and leaves it unchanged', async ({ disk }) => {
-    writeAll(disk.create('a'), noise(10), 0);
-    refused('exists', 'a', () => disk.create('a'));
-    expectBytes(readAll(disk.open('a')), noise(10), 'the file');
+    writeAll(disk.create('a'), pseudoRandomBytes(10), 0);
+    expectDiskErrorAt('exists', 'a', () => disk.create('a'));
+    expectBytes(readAll(disk.open('a')), pseudoRandomBytes(10), 'the file');
   }),
   diskCase('create in a missing directory fails with `missing`', async ({ disk }) => {
-    refused('missing', 'd/a', () => disk.create('d/a'));
+    expectDiskErrorAt('missing', 'd/a', () => disk.create('d/a'));
     expectList(disk.list(''), [], 'names');
   }),
   diskCase('create and open fail on the path of a directory', async ({ disk }) => {
     disk.makeDirectory('d');
-    refused('exists', 'd', () => disk.create('d'));
-    refused('io', 'd', () => disk.open('d'));
+    expectDiskErrorAt('exists', 'd', () => disk.create('d'));
+    expectDiskErrorAt('io', 'd', () => disk.open('d'));
   }),
   diskCase('list and makeDirectory fail on the path of a file', async ({ disk }) => {
     disk.create('f').close();
-    refused('io', 'f', () => disk.list('f'));
-    refused('exists', 'f', () => disk.makeDirectory('f'));
+    expectDiskErrorAt('io', 'f', () => disk.list('f'));
+    expectDiskErrorAt('exists', 'f', () => disk.makeDirectory('f'));
   }),
   diskCase('list is sorted by code unit, and goes one level deep', async ({ disk }) => {
     const names = ['b', 'a10', 'a2', 'Z', '_', 'ä', 'a', '~', '0'];
@@ -71,7 +79,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     disk.makeDirectory('d/one');
     disk.makeDirectory('d/two');
     const file = disk.create('d/one/a');
-    writeAll(file, noise(700), 0);
+    writeAll(file, pseudoRandomBytes(700), 0);
     file.syncNow();
     disk.syncDirectory('d/one');
     disk.rename('d/one/a', 'd/two/b');
@@ -79,14 +87,14 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     disk.syncDirectory('d/two');
     disk.syncDirectory('d');
     expectList([...disk.list('d/one'), ...disk.list('d/two')], ['b'], 'names');
-    expectBytes(readAll(disk.open('d/two/b')), noise(700), 'the file');
-    refused('missing', 'd/one/a', () => disk.open('d/one/a'));
+    expectBytes(readAll(disk.open('d/two/b')), pseudoRandomBytes(700), 'the file');
+    expectDiskErrorAt('missing', 'd/one/a', () => disk.open('d/one/a'));
     disk.remove('d/two/b');
     expectList(disk.list('d'), ['one', 'two'], 'the directories');
     expectList(disk.list('d/two'), [], 'the names after the removal');
   }),
   diskCase('list of a missing directory fails with `missing`', async ({ disk }) => {
-    refused('missing', 'nowhere', () => disk.list('nowhere'));
+    expectDiskErrorAt('missing', 'nowhere', () => disk.list('nowhere'));
   }),
   diskCase('list of `log` does not include the files of `log2`', async ({ disk }) => {
     disk.makeDirectory('log');
@@ -103,57 +111,54 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
     expectList(disk.list('a'), ['b'], 'the first');
   }),
   diskCase('rename replaces an existing file at the destination', async ({ disk }) => {
-    writeAll(disk.create('new'), noise(100, 1), 0);
-    writeAll(disk.create('old'), noise(9000, 2), 0);
+    writeAll(disk.create('new'), pseudoRandomBytes(100, 1), 0);
+    writeAll(disk.create('old'), pseudoRandomBytes(9000, 2), 0);
     disk.rename('new', 'old');
     expectList(disk.list(''), ['old'], 'names');
-    expectBytes(readAll(disk.open('old')), noise(100, 1), 'the file');
+    expectBytes(readAll(disk.open('old')), pseudoRandomBytes(100, 1), 'the file');
   }),
   diskCase('rename works across directories, and onto the same path', async ({ disk }) => {
     disk.makeDirectory('a');
     disk.makeDirectory('b');
-    writeAll(disk.create('a/f'), noise(10), 0);
+    writeAll(disk.create('a/f'), pseudoRandomBytes(10), 0);
     disk.rename('a/f', 'b/g');
     disk.rename('b/g', 'b/g');
     expectList([...disk.list('a'), ...disk.list('b')], ['g'], 'names');
-    expectBytes(readAll(disk.open('b/g')), noise(10), 'the file');
+    expectBytes(readAll(disk.open('b/g')), pseudoRandomBytes(10), 'the file');
   }),
-  diskCase(
-    'rename of a missing file or into a missing directory fails with `missing`',
-    async ({ disk }) => {
-      writeAll(disk.create('to'), noise(10), 0);
-      refused('missing', 'from', () => disk.rename('from', 'to'));
-      refusedWith('missing', () => disk.rename('to', 'nowhere/to'));
-      expectList(disk.list(''), ['to'], 'names');
-      expectBytes(readAll(disk.open('to')), noise(10), 'the file');
-    },
-  ),
+  diskCase('rename of a missing file or into a missing directory fails with `missing`', async ({ disk }) => {
+    writeAll(disk.create('to'), pseudoRandomBytes(10), 0);
+    expectDiskErrorAt('missing', 'from', () => disk.rename('from', 'to'));
+    expectDiskError('missing', () => disk.rename('to', 'nowhere/to'));
+    expectList(disk.list(''), ['to'], 'names');
+    expectBytes(readAll(disk.open('to')), pseudoRandomBytes(10), 'the file');
+  }),
   diskCase('remove deletes a file, and fails with `missing` if there is none', async ({ disk }) => {
     disk.create('a').close();
     disk.remove('a');
     expectList(disk.list(''), [], 'names');
-    refused('missing', 'a', () => disk.open('a'));
-    refused('missing', 'a', () => disk.remove('a'));
+    expectDiskErrorAt('missing', 'a', () => disk.open('a'));
+    expectDiskErrorAt('missing', 'a', () => disk.remove('a'));
     expectEqual(disk.create('a').sizeBytes(), 0, 'size of a new file of that name');
   }),
   diskCase('an open file stays readable after it is removed or replaced', async ({ disk }) => {
     const removed = disk.create('a');
-    writeAll(removed, noise(100, 1), 0);
+    writeAll(removed, pseudoRandomBytes(100, 1), 0);
     disk.remove('a');
     const replaced = disk.create('a');
-    writeAll(replaced, noise(100, 2), 0);
-    writeAll(disk.create('b'), noise(100, 3), 0);
+    writeAll(replaced, pseudoRandomBytes(100, 2), 0);
+    writeAll(disk.create('b'), pseudoRandomBytes(100, 3), 0);
     disk.rename('b', 'a');
-    expectBytes(readAll(removed), noise(100, 1), 'the removed file');
-    expectBytes(readAll(replaced), noise(100, 2), 'the replaced file');
-    expectBytes(readAll(disk.open('a')), noise(100, 3), 'the new file');
+    expectBytes(readAll(removed), pseudoRandomBytes(100, 1), 'the removed file');
+    expectBytes(readAll(replaced), pseudoRandomBytes(100, 2), 'the replaced file');
+    expectBytes(readAll(disk.open('a')), pseudoRandomBytes(100, 3), 'the new file');
   }),
   diskCase('syncDirectory succeeds on a directory, and fails on a missing one', async ({ disk }) => {
     disk.makeDirectory('d');
     disk.create('d/a').close();
     disk.syncDirectory('');
     disk.syncDirectory('d');
-    refused('missing', 'nowhere', () => disk.syncDirectory('nowhere'));
+    expectDiskErrorAt('missing', 'nowhere', () => disk.syncDirectory('nowhere'));
   }),
   diskCase('syncDirectoryLater settles asynchronously, and rejects a missing directory', async ({ disk, settle }) => {
     disk.makeDirectory('d');
@@ -173,7 +178,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
         refusal = error;
       }),
     );
-    refused('missing', 'nowhere', () => {
+    expectDiskErrorAt('missing', 'nowhere', () => {
       throw refusal;
     });
   }),
@@ -201,7 +206,7 @@ const NAME_CASES: readonly Case<DiskBench>[] = [
   }),
 ];
 
-export const DISK_CASES: readonly Case<DiskBench>[] = [
+export const DISK_CASES: readonly ConformanceCase<DiskFixture>[] = [
   ...NAME_CASES,
   ...LINK_CASES,
   ...FILE_CASES,

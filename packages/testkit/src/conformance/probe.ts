@@ -2,9 +2,9 @@
  * The conformance suite of the `Probe` port.
  */
 import { PLANTED_BUGS, type PlantedBug, type Probe } from '@torc/base/ports/probe';
-import { type Case, type Closable, expect, expectEqual, oneCase } from './suite.ts';
+import { type ConformanceCase, type Closable, expect, expectEqual, defineCase } from './suite.ts';
 
-export interface ProbeBench extends Closable {
+export interface ProbeFixture extends Closable {
   readonly probe: Probe;
   /** The deliberately planted bugs that this probe enables. There are none in production. */
   readonly planted: readonly PlantedBug[];
@@ -15,9 +15,9 @@ export interface ProbeBench extends Closable {
   readonly production: boolean;
 }
 
-const probeCase = oneCase<ProbeBench>;
+const probeCase = defineCase<ProbeFixture>;
 
-export const PROBE_CASES: readonly Case<ProbeBench>[] = [
+export const PROBE_CASES: readonly ConformanceCase<ProbeFixture>[] = [
   probeCase('`reached` accepts any branch name, any number of times', async ({ probe }) => {
     for (const branch of ['a', 'a', '', '__proto__', 'a branch with spaces']) probe.reached(branch);
   }),

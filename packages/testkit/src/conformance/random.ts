@@ -1,15 +1,23 @@
 /** The conformance suite of the `Random` port: ranges, approximate uniformity, and the independence of forks. */
 import { InvariantError } from '@torc/base/assert';
 import type { Random } from '@torc/base/ports/random';
-import { type Case, type Closable, expect, expectEqual, expectList, expectThrows, oneCase } from './suite.ts';
+import {
+  type ConformanceCase,
+  type Closable,
+  expect,
+  expectEqual,
+  expectList,
+  expectThrows,
+  defineCase,
+} from './suite.ts';
 
-export interface RandomBench extends Closable {
+export interface RandomFixture extends Closable {
   readonly random: Random;
 }
 
-const randomCase = oneCase<RandomBench>;
+const randomCase = defineCase<RandomFixture>;
 
-export const RANDOM_CASES: readonly Case<RandomBench>[] = [
+export const RANDOM_CASES: readonly ConformanceCase<RandomFixture>[] = [
   randomCase('uint32 returns 32-bit integers in which every bit varies', async ({ random }) => {
     let ever = 0;
     let always = -1;

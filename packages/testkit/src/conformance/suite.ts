@@ -7,9 +7,9 @@
  *    implementation and the means to control it. The case must close the fixture.
  * 2. A case fails by throwing `SuiteFailure`. It uses no test runner, timer or file directly.
  */
-export interface Case<Bench> {
+export interface ConformanceCase<Fixture> {
   readonly name: string;
-  run(make: () => Promise<Bench>): Promise<void>;
+  run(make: () => Promise<Fixture>): Promise<void>;
 }
 
 export interface Closable {
@@ -24,15 +24,18 @@ export class SuiteFailure extends Error {
  * Defines a test case that creates one test fixture, runs `body` on it, and closes the fixture even if `body`
  * fails.
  */
-export function oneCase<Bench extends Closable>(name: string, body: (bench: Bench) => Promise<void>): Case<Bench> {
+export function defineCase<Fixture extends Closable>(
+  name: string,
+  body: (fixture: Fixture) => Promise<void>,
+): ConformanceCase<Fixture> {
   return {
     name,
     async run(make): Promise<void> {
-      const bench = await make();
+      const fixture = await make();
       try {
-        await body(bench);
+        await body(fixture);
       } finally {
-        await bench.close();
+        await fixture.close();
       }
     },
   };
@@ -92,7 +95,7 @@ export async function expectRejects<E extends Error>(
 }
 
 /** Deterministic pseudo-random bytes, which have no pattern that could mask a bug. */
-export function noise(length: number, seed: number = 1): Uint8Array {
+export function pseudoRandomBytes(length: number, seed: number = 1): Uint8Array {
   const bytes = new Uint8Array(length);
   let state = (seed * 2654435761) | 1;
   for (let i = 0; i < length; i++) {

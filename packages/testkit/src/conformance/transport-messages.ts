@@ -1,18 +1,18 @@
 /** Transport suite cases for messages: order, lengths, buffer ownership, and the independence of connections. */
 import { InvariantError } from '@torc/base/assert';
 import type { ConnectionKind } from '@torc/base/ports/transport';
-import { type Case, expect, expectBytes, expectEqual, expectThrows, noise } from './suite.ts';
-import { type End, messages, type TransportBench, transportCase } from './transport-bench.ts';
+import { type ConformanceCase, expect, expectBytes, expectEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
+import { type RecordingEndpoint, messages, type TransportFixture, transportCase } from './transport-fixture.ts';
 
 const KINDS: readonly ConnectionKind[] = ['urgent', 'bulk'];
 
-export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
+export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
   ...KINDS.map((kind) =>
     transportCase(`messages arrive in order, whole and once: ${kind}`, async (world) => {
       const { near, far } = await world.pair(kind);
       const sent = messages(300);
       for (const message of sent) near.send(message);
-      await world.arrive(far, sent, 'what was sent');
+      await world.expectDelivered(far, sent, 'what was sent');
     }),
   ),
   transportCase('messages sent in both directions over many turns all arrive in order', async (world) => {
@@ -21,10 +21,10 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     for (let i = 0; i < 120; i++) {
       near.send(there[i] as Uint8Array);
       far.send(back[i] as Uint8Array);
-      if (i % 10 === 9) await world.bench.until(() => far.messages.length > i || far.isClosed);
+      if (i % 10 === 9) await world.fixture.until(() => far.messages.length > i || far.isClosed);
     }
-    await world.arrive(far, there, 'what went there');
-    await world.arrive(near, back, 'what came back');
+    await world.expectDelivered(far, there, 'what went there');
+    await world.expectDelivered(near, back, 'what came back');
   }),
   ...(['push', 'close', 'another message'] as const).map((release) =>
     transportCase(`held messages are sent in order when released by ${release}`, async (world) => {
@@ -32,23 +32,23 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
       const sent = messages(5);
       for (const message of sent) near.send(message, release !== 'another message' || message !== sent.at(-1));
       if (release !== 'another message') near[release]();
-      await world.arrive(far, sent, 'what was held');
+      await world.expectDelivered(far, sent, 'what was held');
     }),
   ),
   transportCase('empty messages are delivered', async (world) => {
     const { near, far } = await world.pair();
     const sent = [new Uint8Array(0), Uint8Array.of(1), new Uint8Array(0), new Uint8Array(0)];
     for (const message of sent) near.send(message);
-    await world.arrive(far, sent, 'empty messages');
+    await world.expectDelivered(far, sent, 'empty messages');
   }),
   transportCase('a message of the maximum size arrives in order between short ones', async (world) => {
     const { a, near, far } = await world.pair('bulk');
-    const sent = [noise(3), noise(a.transport.limits.messageBytes, 7), noise(5)];
+    const sent = [pseudoRandomBytes(3), pseudoRandomBytes(a.transport.limits.messageBytes, 7), pseudoRandomBytes(5)];
     for (const message of sent) {
       const taken = near.send(message);
       if (!near.isClosed) expect(taken !== 'refused', `a message of ${message.length} bytes on an idle connection`);
     }
-    await world.arrive(far, sent, 'the longest message');
+    await world.expectDelivered(far, sent, 'the longest message');
   }),
   transportCase('an oversized message is refused, and the connection keeps working', async (world) => {
     const { a, near, far } = await world.pair();
@@ -58,18 +58,18 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     expectEqual(near.send(new Uint8Array(a.transport.limits.messageBytes + 1)), 'refused', 'a message too long');
     expectEqual(near.connection.queuedBytes, before, 'queued bytes after it');
     for (const message of sent.slice(1)) near.send(message);
-    await world.arrive(far, sent, 'the others');
+    await world.expectDelivered(far, sent, 'the others');
   }),
   transportCase('send copies the given range, so the caller may reuse the buffer at once', async (world) => {
     const { near, far } = await world.pair();
-    const buffer = noise(500);
+    const buffer = pseudoRandomBytes(500);
     const wanted = [buffer.slice(100, 200), buffer.slice(0, 1), buffer.slice(500, 500), buffer.slice(499, 500)];
     world.call(() => near.connection.send(buffer, 100, 200));
     world.call(() => near.connection.send(buffer, 0, 1));
     world.call(() => near.connection.send(buffer, 500, 500));
     world.call(() => near.connection.send(buffer, 499, 500));
     buffer.fill(0xee);
-    await world.arrive(far, wanted, 'ranges');
+    await world.expectDelivered(far, wanted, 'ranges');
   }),
   transportCase('sending a range outside the buffer throws InvariantError', async (world) => {
     const { near, far } = await world.pair();
@@ -85,34 +85,39 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     }
     const sent = messages(1);
     near.send(sent[0] as Uint8Array);
-    await world.arrive(far, sent, 'the message after them');
+    await world.expectDelivered(far, sent, 'the message after them');
   }),
   transportCase('every byte value arrives intact at the start and the end of a message', async (world) => {
     const { near, far } = await world.pair();
     const sent = Array.from({ length: 256 }, (_, i) => Uint8Array.of(i, 0, 0xff, 13, 10, 255 - i));
     for (const message of sent) near.send(message);
-    await world.arrive(far, sent, 'all values');
+    await world.expectDelivered(far, sent, 'all values');
   }),
   transportCase('messages sent before the connection opens are queued and keep their order', async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b')];
+    const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     const sent = messages(20);
     const late = sent.slice(10);
-    const near: End = world.dial(a, b.address, 'urgent', { opened: () => late.forEach((each) => near.send(each)) });
+    const near: RecordingEndpoint = world.dial(a, b.address, 'urgent', {
+      opened: () => late.forEach((each) => near.send(each)),
+    });
     for (const message of sent.slice(0, 10)) near.send(message);
     await world.expectSoon(() => taken.length === 1, 'the connection was taken');
-    await world.arrive(taken[0] as End, sent, 'early messages');
+    await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'early messages');
   }),
-  transportCase("messages that the accepting side sends in `opened` arrive after the peer's `opened`", async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b')];
-    const sent = messages(10);
-    world.listen(b, (end) => {
-      end.hooks = { opened: () => sent.forEach((each) => end.send(each)) };
-    });
-    const near = world.dial(a, b.address);
-    await world.expectSoon(() => near.opens > 0 || near.isClosed, 'it opened');
-    await world.arrive(near, sent, 'a greeting');
-  }),
+  transportCase(
+    "messages that the accepting side sends in `opened` arrive after the peer's `opened`",
+    async (world) => {
+      const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
+      const sent = messages(10);
+      world.listen(b, (end) => {
+        end.hooks = { opened: () => sent.forEach((each) => end.send(each)) };
+      });
+      const near = world.dial(a, b.address);
+      await world.expectSoon(() => near.opens > 0 || near.isClosed, 'it opened');
+      await world.expectDelivered(near, sent, 'a greeting');
+    },
+  ),
   transportCase('both sides can send replies from inside `received`', async (world) => {
     const { near, far } = await world.pair();
     const sent = messages(40);
@@ -125,11 +130,11 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
     };
     near.send(sent[0] as Uint8Array);
     await world.expectSoon(() => near.messages.length === sent.length || near.isClosed, 'all answers came');
-    await world.arrive(near, sent.slice(0, near.isClosed ? near.messages.length : sent.length), 'answers');
+    await world.expectDelivered(near, sent.slice(0, near.isClosed ? near.messages.length : sent.length), 'answers');
     near.messages.forEach((message, i) => expectBytes(message, sent[i] as Uint8Array, `answer ${i}`));
   }),
   transportCase('each of many connections delivers only its own messages, in order', async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b')];
+    const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     const dialed = Array.from({ length: 24 }, (_, i) => world.dial(a, b.address, KINDS[i % 2] as ConnectionKind));
     await world.expectSoon(() => dialed.every((end) => end.opens > 0), 'all are open');
@@ -145,26 +150,29 @@ export const MESSAGE_CASES: readonly Case<TransportBench>[] = [
       if (seed === undefined) continue;
       expect(!seen.has(seed), `connection ${seed} arrived twice`);
       seen.add(seed);
-      await world.arrive(end, sent[seed - 1] as Uint8Array[], `connection ${seed}`);
+      await world.expectDelivered(end, sent[seed - 1] as Uint8Array[], `connection ${seed}`);
     }
-    if (world.bench.isCalm) expectEqual(seen.size, dialed.length, 'connections that carried something');
+    if (world.fixture.isCalm) expectEqual(seen.size, dialed.length, 'connections that carried something');
   }),
-  transportCase('both sides see the connection kind, and a bulk backlog does not block urgent messages', async (world) => {
-    const { a, b, far, near, taken } = await world.pair('bulk');
-    const urgent = world.dial(a, b.address, 'urgent');
-    await world.expectSoon(() => urgent.opens > 0 && taken.length === 2, 'the second is open');
-    expectEqual(`${near.connection.kind} ${far.connection.kind}`, 'bulk bulk', 'kinds of the first');
-    expectEqual(`${urgent.connection.kind} ${taken[1]?.connection.kind}`, 'urgent urgent', 'kinds of the second');
-    const backlog: Uint8Array[] = [];
-    for (let result = 'sent'; result === 'sent'; ) {
-      expect(backlog.length < 10_000, 'a queue that never is slow');
-      const message = noise(4096, backlog.length + 1);
-      result = near.send(message);
-      if (result !== 'refused') backlog.push(message);
-    }
-    const sent = messages(1);
-    urgent.send(sent[0] as Uint8Array);
-    await world.arrive(taken[1] as End, sent, 'the urgent message');
-    await world.arrive(far, backlog, 'the backlog');
-  }),
+  transportCase(
+    'both sides see the connection kind, and a bulk backlog does not block urgent messages',
+    async (world) => {
+      const { a, b, far, near, taken } = await world.pair('bulk');
+      const urgent = world.dial(a, b.address, 'urgent');
+      await world.expectSoon(() => urgent.opens > 0 && taken.length === 2, 'the second is open');
+      expectEqual(`${near.connection.kind} ${far.connection.kind}`, 'bulk bulk', 'kinds of the first');
+      expectEqual(`${urgent.connection.kind} ${taken[1]?.connection.kind}`, 'urgent urgent', 'kinds of the second');
+      const backlog: Uint8Array[] = [];
+      for (let result = 'sent'; result === 'sent'; ) {
+        expect(backlog.length < 10_000, 'a queue that never is slow');
+        const message = pseudoRandomBytes(4096, backlog.length + 1);
+        result = near.send(message);
+        if (result !== 'refused') backlog.push(message);
+      }
+      const sent = messages(1);
+      urgent.send(sent[0] as Uint8Array);
+      await world.expectDelivered(taken[1] as RecordingEndpoint, sent, 'the urgent message');
+      await world.expectDelivered(far, backlog, 'the backlog');
+    },
+  ),
 ];

@@ -5,15 +5,15 @@
  */
 import { InvariantError } from '@torc/base/assert';
 import { FEATURES } from '@torc/base/ports/transport';
-import { type Case, expectEqual, expectList, expectThrows, noise } from './suite.ts';
-import { type End, messages, type TransportBench, transportCase } from './transport-bench.ts';
-import { BOUND_CASES } from './transport-bounds.ts';
-import { END_CASES } from './transport-ends.ts';
+import { type ConformanceCase, expectEqual, expectList, expectThrows, pseudoRandomBytes } from './suite.ts';
+import { type RecordingEndpoint, messages, type TransportFixture, transportCase } from './transport-fixture.ts';
+import { BACKPRESSURE_CASES } from './transport-backpressure.ts';
+import { CLOSE_CASES } from './transport-close.ts';
 import { MESSAGE_CASES } from './transport-messages.ts';
 
-const PEER_CASES: readonly Case<TransportBench>[] = [
+const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
   transportCase("both sides learn the peer's identity when the connection opens, and not before", async (world) => {
-    const [a, b] = [world.bench.open('a', { boot: 3 }), world.bench.open('b', { boot: 2 ** 40 + 1 })];
+    const [a, b] = [world.fixture.open('a', { boot: 3 }), world.fixture.open('b', { boot: 2 ** 40 + 1 })];
     const taken = world.listen(b);
     const near = world.dial(a, b.address);
     expectEqual(near.connection.peer?.node, undefined, 'a peer before it is open');
@@ -26,19 +26,19 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     expectEqual(there?.features.join(), here?.features.join(), 'the features');
   }),
   transportCase('a peer of another cluster is refused, and hears nothing', async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b', { clusterId: 'another' })];
+    const [a, b] = [world.fixture.open('a'), world.fixture.open('b', { clusterId: 'another' })];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
-    there.send(noise(10));
-    back.send(noise(10));
+    there.send(pseudoRandomBytes(10));
+    back.send(pseudoRandomBytes(10));
     await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');
     expectList([...there.reasons, ...back.reasons], ['wrong-peer', 'wrong-peer'], 'reasons');
-    await world.bench.rest();
+    await world.fixture.rest();
     expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
     expectEqual(there.connection.peer?.node, undefined, 'the peer of a connection that never was');
   }),
   transportCase('peers refuse each other if only one supports leader-based replication', async (world) => {
-    const [a, b] = [world.bench.open('a', { features: FEATURES }), world.bench.open('b', { features: ['more'] })];
+    const [a, b] = [world.fixture.open('a', { features: FEATURES }), world.fixture.open('b', { features: ['more'] })];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
     await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');
@@ -46,16 +46,16 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
   }),
   transportCase('a peer that claims the same name is refused', async (world) => {
-    const [a, twin] = [world.bench.open('a'), world.bench.open('a', { address: 'elsewhere', boot: 9 })];
+    const [a, twin] = [world.fixture.open('a'), world.fixture.open('a', { address: 'elsewhere', boot: 9 })];
     const taken = world.listen(twin);
     const near = world.dial(a, twin.address);
     await world.expectSoon(() => near.isClosed, 'it was refused');
     expectEqual(`${near.opens} ${near.reasons.join()} ${taken.length}`, '0 wrong-peer 0', 'what was heard');
   }),
   transportCase('a connection to an address without a listener is refused', async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b')];
-    const dialed = [world.dial(a, b.address), world.dial(a, world.bench.nowhere)];
-    dialed[0]?.send(noise(10));
+    const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
+    const dialed = [world.dial(a, b.address), world.dial(a, world.fixture.nowhere)];
+    dialed[0]?.send(pseudoRandomBytes(10));
     expectEqual(dialed.filter((end) => end.isClosed).length, 0, 'ends within connect');
     await world.expectSoon(() => dialed.every((end) => end.isClosed), 'both were refused');
     expectList(
@@ -68,35 +68,35 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => later.opens > 0 && taken.length === 1, 'once somebody listens, it opens');
   }),
   transportCase('two nodes that connect to each other at once get two working connections', async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b')];
+    const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address)];
     const [first, second] = [messages(10, 100, 1), messages(10, 100, 2)];
     for (const message of first) there.send(message);
     for (const message of second) back.send(message);
     await world.expectSoon(() => takenA.length === 1 && takenB.length === 1, 'both were taken');
-    await world.arrive(takenB[0] as End, first, 'what went there');
-    await world.arrive(takenA[0] as End, second, 'what came back');
+    await world.expectDelivered(takenB[0] as RecordingEndpoint, first, 'what went there');
+    await world.expectDelivered(takenA[0] as RecordingEndpoint, second, 'what came back');
   }),
 ];
 
-const LIFE_CASES: readonly Case<TransportBench>[] = [
+const LIFECYCLE_CASES: readonly ConformanceCase<TransportFixture>[] = [
   transportCase("connecting to the transport's own address throws InvariantError", async (world) => {
-    const a = world.bench.open('a');
+    const a = world.fixture.open('a');
     const taken = world.listen(a);
     expectThrows(InvariantError, () => world.dial(a, a.address), 'a dial to itself');
-    await world.bench.rest();
+    await world.fixture.rest();
     expectEqual(taken.length, 0, 'connections');
   }),
   transportCase('a second call of listen throws InvariantError', async (world) => {
-    const a = world.bench.open('a');
+    const a = world.fixture.open('a');
     world.listen(a);
     expectThrows(InvariantError, () => world.listen(a), 'a second listen');
   }),
   transportCase('closing a transport resolves only after all its connections have closed', async (world) => {
     const { a, b, near, far, taken } = await world.pair();
     const second = world.dial(a, b.address, 'bulk');
-    const dialing = world.dial(a, world.bench.nowhere);
+    const dialing = world.dial(a, world.fixture.nowhere);
     await world.expectSoon(() => second.opens > 0 && taken.length === 2, 'the second is open');
     let settled = false;
     const heard: boolean[] = [];
@@ -109,7 +109,10 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
     await world.expectSoon(() => settled, 'close settled');
     await closing;
     expectList(heard.map(String), ['true', 'true', 'true'], 'who had heard of it by then');
-    await world.expectSoon(() => far.isClosed && (taken[1] as End).isClosed, 'the other sides heard of it');
+    await world.expectSoon(
+      () => far.isClosed && (taken[1] as RecordingEndpoint).isClosed,
+      'the other sides heard of it',
+    );
     expectEqual(far.reasons.join(), 'closed', 'the other side’s reason');
   }),
   transportCase('closing a transport still delivers the messages already sent', async (world) => {
@@ -122,12 +125,12 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
       .then(() => {
         settled = true;
       });
-    await world.arrive(far, sent, 'what was sent before');
+    await world.expectDelivered(far, sent, 'what was sent before');
     await world.expectSoon(() => settled, 'close settled');
     await closing;
   }),
   transportCase('a closed transport refuses connections, and can be closed again', async (world) => {
-    const [a, b] = [world.bench.open('a'), world.bench.open('b')];
+    const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     let settled = 0;
     const closing = [b.transport.close(), b.transport.close()].map((work) => work.then(() => settled++));
@@ -147,7 +150,7 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
     });
     await world.expectSoon(() => settled && near.isClosed && far.isClosed, 'the first life is over');
     await closing;
-    const next = world.bench.open('b', { boot: 2 });
+    const next = world.fixture.open('b', { boot: 2 });
     expectEqual(next.address, b.address, 'the address');
     const taken = world.listen(next);
     const again = world.dial(a, next.address);
@@ -155,15 +158,15 @@ const LIFE_CASES: readonly Case<TransportBench>[] = [
     for (const message of sent) again.send(message);
     await world.expectSoon(() => again.opens > 0 && taken.length === 1, 'the second life is found');
     expectEqual(again.connection.peer?.boot, 2, 'its boot number');
-    await world.arrive(taken[0] as End, sent, 'messages to the second life');
+    await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'messages to the second life');
     expectEqual(far.messages.length, 0, 'messages to the first');
   }),
 ];
 
-export const TRANSPORT_CASES: readonly Case<TransportBench>[] = [
+export const TRANSPORT_CASES: readonly ConformanceCase<TransportFixture>[] = [
   ...PEER_CASES,
-  ...LIFE_CASES,
+  ...LIFECYCLE_CASES,
   ...MESSAGE_CASES,
-  ...BOUND_CASES,
-  ...END_CASES,
+  ...BACKPRESSURE_CASES,
+  ...CLOSE_CASES,
 ];

@@ -70,7 +70,7 @@ export class CheckedLoad {
   async check(): Promise<void> {
     await this.stop();
     const readAll = async (keys: readonly KeyState[]): Promise<void> => {
-      using line = new Line(this.#options.ports);
+      using line = new RetryConnection(this.#options.ports);
       for (const state of keys) await this.#read(line, state);
     };
     await Promise.all(this.#keys.map(readAll));
@@ -78,7 +78,7 @@ export class CheckedLoad {
 
   async #work(client: number, keys: KeyState[]): Promise<void> {
     const { ports, thinkMs } = this.#options;
-    using line = new Line(ports);
+    using line = new RetryConnection(ports);
     for (let count = 1; !this.#isStopped; count += 1) {
       const isNew = keys.length === 0 || (keys.length < MAX_KEYS_A_CLIENT && Math.random() < NEW_KEY_SHARE);
       if (isNew) keys.push({ key: `load:${client}:${keys.length}`, acknowledged: 0, open: new Set() });
@@ -94,23 +94,27 @@ export class CheckedLoad {
     }
   }
 
-  async #write(line: Line, state: KeyState): Promise<void> {
+  async #write(line: RetryConnection, state: KeyState): Promise<void> {
     this.#lastValue += 1;
     const value = this.#lastValue;
     const words = ['SET', state.key, String(value).padEnd(this.#options.valueBytes)];
-    const reply = await this.#twice(line, words, () => state.open.add(value));
+    const reply = await this.#sendWithRetry(line, words, () => state.open.add(value));
     if (reply === 'OK') state.acknowledged = value;
   }
 
-  async #read(line: Line, { key, acknowledged, open }: KeyState): Promise<void> {
-    const reply = await this.#twice(line, ['GET', key]);
+  async #read(line: RetryConnection, { key, acknowledged, open }: KeyState): Promise<void> {
+    const reply = await this.#sendWithRetry(line, ['GET', key]);
     const value = reply === null ? 0 : Number(reply && textOf(reply));
     if (reply === undefined || value === acknowledged || open.has(value)) return;
     this.violations.push(`${key} is ${value}, and ${acknowledged} was acknowledged`);
   }
 
   /** Sends a command and retries it once. Resolves to `undefined` if both attempts fail. */
-  async #twice(line: Line, words: readonly string[], failed?: () => void): Promise<Reply | undefined> {
+  async #sendWithRetry(
+    line: RetryConnection,
+    words: readonly string[],
+    failed?: () => void,
+  ): Promise<Reply | undefined> {
     const first = await line.ask(words);
     if (!(first instanceof Error)) return first;
     failed?.();
@@ -125,7 +129,7 @@ export class CheckedLoad {
 }
 
 /** A client connection to a randomly chosen node. After a failed request, it reconnects to another node. */
-class Line implements Disposable {
+class RetryConnection implements Disposable {
   readonly #ports: () => readonly number[];
   #client: RawClient | undefined;
   #port = 0;

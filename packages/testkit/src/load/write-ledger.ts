@@ -14,9 +14,9 @@
  */
 
 /** A key's value, or null if the key does not exist. */
-export type Held = string | null;
+export type ValueOrNull = string | null;
 
-export type Fault =
+export type ViolationKind =
   /** An acknowledged value is missing, and no later write replaced it. */
   | 'lost'
   /** A value that an acknowledged delete had removed is back. */
@@ -27,13 +27,13 @@ export type Fault =
   | 'invented';
 
 export interface Violation {
-  readonly fault: Fault;
+  readonly fault: ViolationKind;
   readonly key: string;
-  readonly found: Held;
+  readonly found: ValueOrNull;
   /**
    * The values that the key was allowed to hold: the last one acknowledged or read, followed by those of later writes.
    */
-  readonly allowed: readonly Held[];
+  readonly allowed: readonly ValueOrNull[];
 }
 
 interface History {
@@ -41,7 +41,7 @@ interface History {
    * The values that the key has been given, in write order. `states[0]` has sequence number `first`. The server must
    * hold the value with sequence number `floor` or a later one.
    */
-  states: Held[];
+  states: ValueOrNull[];
   /** The sequence number of `states[0]`. States keep their numbers when older ones are dropped. */
   first: number;
   floor: number;
@@ -66,7 +66,7 @@ export class WriteLedger {
   }
 
   /** Records a write that is about to be sent, with null for a delete. Returns its number for `acknowledge`. */
-  attempt(key: string, value: Held): number {
+  attempt(key: string, value: ValueOrNull): number {
     const history = this.#history(key);
     history.states.push(value);
     return history.first + history.states.length - 1;
@@ -91,7 +91,7 @@ export class WriteLedger {
    * Returns the value that the key had just before the write with sequence number `attempt`. The result is reliable
    * only after the server has replied to all earlier writes to the key.
    */
-  before(key: string, attempt: number): Held {
+  before(key: string, attempt: number): ValueOrNull {
     const { states, first } = this.#history(key);
     return states[attempt - first - 1] ?? null;
   }
@@ -105,7 +105,7 @@ export class WriteLedger {
    * Returns the value that the key has once all writes sent so far have been executed. The next command from the key's
    * writer will see this value.
    */
-  latest(key: string): Held {
+  latest(key: string): ValueOrNull {
     return this.#history(key).states.at(-1) ?? null;
   }
 
@@ -122,7 +122,7 @@ export class WriteLedger {
    * Checks the result of a read. `from` is what `floorOf` returned when the read was sent. From now on, the key must
    * not revert to a state older than the observed one.
    */
-  observe(key: string, found: Held, from: number): Violation | undefined {
+  observe(key: string, found: ValueOrNull, from: number): Violation | undefined {
     const history = this.#history(key);
     const seen = indexFrom(history, found, from);
     if (seen < 0) return violation(history, key, found, from);
@@ -134,7 +134,7 @@ export class WriteLedger {
    * Checks the value that a key holds after a server restart. Later checks take this value as the key's state, even if
    * it is a violation.
    */
-  recover(key: string, found: Held): Violation | undefined {
+  recover(key: string, found: ValueOrNull): Violation | undefined {
     const history = this.#history(key);
     const wrong =
       indexFrom(history, found, history.floor) < 0 ? violation(history, key, found, history.floor) : undefined;
@@ -162,7 +162,7 @@ export function describeViolation({ fault, key, found, allowed }: Violation): st
   return `${fault}: ${key} holds ${show(found)}; it may hold ${may.join(' or ')}${more}`;
 }
 
-function show(state: Held): string {
+function show(state: ValueOrNull): string {
   if (state === null) return 'nothing';
   return state.length <= 60 ? JSON.stringify(state) : `${JSON.stringify(state.slice(0, 60))} (${state.length} chars)`;
 }
@@ -171,17 +171,17 @@ function show(state: Held): string {
  * Finds the value `found` in a key's history of values, starting at sequence number `from`. Returns its index in
  * `history.states`, or -1.
  */
-function indexFrom(history: History, found: Held, from: number): number {
+function indexFrom(history: History, found: ValueOrNull, from: number): number {
   return history.states.indexOf(found, Math.max(0, from - history.first));
 }
 
-function violation(history: History, key: string, found: Held, from: number): Violation {
+function violation(history: History, key: string, found: ValueOrNull, from: number): Violation {
   const allowed = history.states.slice(Math.max(0, from - history.first));
   const fault = faultOf(history, found, allowed[0] ?? null);
   return { fault, key, found, allowed };
 }
 
-function faultOf(history: History, found: Held, acknowledged: Held): Fault {
+function faultOf(history: History, found: ValueOrNull, acknowledged: ValueOrNull): ViolationKind {
   if (found === null) return 'lost';
   if (!history.past.has(found) && !history.states.includes(found)) return 'invented';
   return acknowledged === null ? 'resurrected' : 'stale';

@@ -9,7 +9,7 @@
 import type { Random } from '@torc/base/ports/random';
 import { encode, RawClient } from '../clients/raw-client.ts';
 import { textOf } from '../clients/reply-reader.ts';
-import { describeViolation, type Held, type WriteLedger } from './write-ledger.ts';
+import { describeViolation, type ValueOrNull, type WriteLedger } from './write-ledger.ts';
 
 const writers = 4;
 const keysPerWriter = 24;
@@ -108,7 +108,7 @@ export class WriteLoad {
     };
   }
 
-  #write(client: RawClient, key: string, value: Held, answered: () => void): void {
+  #write(client: RawClient, key: string, value: ValueOrNull, answered: () => void): void {
     const expected = value !== null ? 'OK' : this.#ledger.latest(key) === null ? 0 : 1;
     const attempt = this.#ledger.attempt(key, value);
     client.request(encode(value === null ? ['DEL', key] : ['SET', key, value]), (reply) => {

@@ -9,10 +9,10 @@ import type { Caller, Outcome } from './slot-history.ts';
 import type { Transaction } from './string-model.ts';
 
 /** Reply timeout. It exceeds the server's request deadline, so that a live node reports the outcome itself. */
-const ANSWER_MS = 5000;
+const REPLY_TIMEOUT_MS = 5000;
 
 /** The same for a command that runs in slices, whose deadline the server extends. */
-export const LARGE_ANSWER_MS = 60_000;
+export const LONG_REPLY_TIMEOUT_MS = 60_000;
 
 /**
  * Matches the error replies that are expected while faults are injected and that guarantee that the command wrote
@@ -21,7 +21,7 @@ export const LARGE_ANSWER_MS = 60_000;
 const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS|DISKFULL|EXECABORT|LOADING|OOM) /;
 const UNKNOWN = /^UNKNOWN /;
 
-export type Answer =
+export type CallResult =
   | { readonly kind: 'answered'; readonly reply: Reply }
   | { readonly kind: 'rejected' | 'unknown'; readonly code: string }
   /** The command was not sent. */
@@ -69,27 +69,27 @@ export class NemesisClient implements Caller, Disposable {
   }
 
   /** `sending` is called immediately before the command is sent. */
-  ask(args: readonly string[], sending?: () => void): Promise<Answer> {
+  ask(args: readonly string[], sending?: () => void): Promise<CallResult> {
     return this.#send([args], sending);
   }
 
   /** Like `call`, but returns the reply as it is. */
-  askAll(commands: Transaction): Promise<Answer> {
+  askAll(commands: Transaction): Promise<CallResult> {
     return this.#send(commands.length > 1 ? [['MULTI'], ...commands, ['EXEC']] : commands);
   }
 
-  async #send(commands: Transaction, sending?: () => void): Promise<Answer> {
+  async #send(commands: Transaction, sending?: () => void): Promise<CallResult> {
     const connection = await this.#connected();
     if (connection === undefined) return { kind: 'unreachable' };
     sending?.();
-    const timeoutMs = this.expectsLongRuns ? LARGE_ANSWER_MS : ANSWER_MS;
+    const timeoutMs = this.expectsLongRuns ? LONG_REPLY_TIMEOUT_MS : REPLY_TIMEOUT_MS;
     const reply = await answerOf(connection, [['SELECT', String(this.db)], ...commands], timeoutMs);
     if (reply instanceof Error) {
       this.close();
       return { kind: 'unknown', code: reply.message };
     }
     if (!(reply instanceof ErrorReply)) return { kind: 'answered', reply };
-    return answerOfError(commands.flat().slice(0, 20).join(' '), reply.message, this.expectsLongRuns);
+    return classifyErrorReply(commands.flat().slice(0, 20).join(' '), reply.message, this.expectsLongRuns);
   }
 
   async #connected(): Promise<RawClient | undefined> {
@@ -103,7 +103,7 @@ export class NemesisClient implements Caller, Disposable {
     }
     const level = this.isStrict ? 'strict' : 'quorum';
     this.via = `:${port} ${level}`;
-    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]], ANSWER_MS);
+    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]], REPLY_TIMEOUT_MS);
     if (Array.isArray(reply)) return (this.#connection = connection);
     connection.socket.destroy();
     return undefined;
@@ -111,7 +111,7 @@ export class NemesisClient implements Caller, Disposable {
 }
 
 /** Classifies an error reply to `command`. */
-export function answerOfError(command: string, message: string, mayBeBusy: boolean): Answer {
+export function classifyErrorReply(command: string, message: string, mayBeBusy: boolean): CallResult {
   const [code = ''] = message.split(' ');
   if (UNKNOWN.test(message)) return { kind: 'unknown', code };
   if (REJECTED.test(message) || (mayBeBusy && code === 'BUSY')) return { kind: 'rejected', code };

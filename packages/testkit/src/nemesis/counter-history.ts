@@ -32,15 +32,15 @@ export class CounterHistory {
     const isRepeated = this.replies.includes(reply);
     this.replies.push(reply);
     if (isRepeated) return { fault: 'lost', key: this.key, text: `two INCRs both returned ${reply}` };
-    return this.#judge(reply, before + 1);
+    return this.#checkBounds(reply, before + 1);
   }
 
   /** Checks the final value, after all faults have healed. An absent counter is 0. */
-  atEnd(found: number): Violation | undefined {
-    return this.#judge(found, Math.max(this.replies.length, ...this.replies));
+  checkFinalValue(found: number): Violation | undefined {
+    return this.#checkBounds(found, Math.max(this.replies.length, ...this.replies));
   }
 
-  #judge(found: number, least: number): Violation | undefined {
+  #checkBounds(found: number, least: number): Violation | undefined {
     const { key, possible } = this;
     if (!Number.isInteger(found)) return { fault: 'forged', key, text: 'the counter is not an integer' };
     if (found < least)

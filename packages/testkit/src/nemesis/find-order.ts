@@ -29,7 +29,7 @@ export interface Model<Input> {
   step(state: string, input: Input): { readonly state: string; readonly output: string };
 }
 
-export type Order<Input> =
+export type LinearizationResult<Input> =
   | { readonly verdict: 'legal' }
   /** The search reached its limit on visited states before it found a verdict. */
   | { readonly verdict: 'undecided' }
@@ -49,7 +49,7 @@ export function findOrder<Input>(
   model: Model<Input>,
   history: readonly Call<Input>[],
   maxStates: number = MAX_STATES,
-): Order<Input> {
+): LinearizationResult<Input> {
   const endOf = ({ answer }: Call<Input>): number => answer?.at ?? Number.MAX_SAFE_INTEGER;
   const calls = history.toSorted((a, b) => endOf(a) - endOf(b)).map((call, n) => ({ call, bit: 1n << BigInt(n) }));
   const visited = new Set<string>();

@@ -1,8 +1,8 @@
 /** One job queue of the nemesis: its commands, the record of their outcomes, and the final check. */
 import type { Random } from '@torc/base/ports/random';
-import { type Outcome, QueueLedger } from '@torc/sim/checkers/queue-ledger';
+import { type OperationOutcome, JobQueueChecker } from '@torc/sim/checkers/job-queue';
 import { type Reply, textOf } from '../clients/reply-reader.ts';
-import type { Answer, NemesisClient } from './client.ts';
+import type { CallResult, NemesisClient } from './client.ts';
 
 type Words = readonly string[];
 
@@ -79,7 +79,7 @@ export class JobQueue {
   taken = 0;
   unknown = 0;
   readonly #tag: string;
-  readonly #ledger = new QueueLedger();
+  readonly #ledger = new JobQueueChecker();
   readonly #complaints: string[] = [];
 
   constructor(style: QueueStyle, tag: string) {
@@ -87,7 +87,7 @@ export class JobQueue {
     this.#tag = tag;
   }
 
-  async push(client: NemesisClient, random: Random): Promise<Outcome> {
+  async push(client: NemesisClient, random: Random): Promise<OperationOutcome> {
     const job = `job${(this.calls += 1)}${PADDING}`;
     const outcome = this.#outcomeOf(await client.ask(this.style.push(this.#tag, job, random)));
     this.#ledger.pushed(job, outcome);
@@ -95,7 +95,7 @@ export class JobQueue {
     return outcome;
   }
 
-  async take(client: NemesisClient): Promise<Outcome> {
+  async take(client: NemesisClient): Promise<OperationOutcome> {
     this.calls += 1;
     const answer = await client.ask(this.style.take(this.#tag));
     const outcome = this.#outcomeOf(answer);
@@ -118,13 +118,13 @@ export class JobQueue {
       return jobs;
     };
     const { style } = this;
-    const found = this.#ledger.judge(await jobsOf(style.waiting(this.#tag)), await jobsOf(style.inProgress(this.#tag)));
+    const found = this.#ledger.check(await jobsOf(style.waiting(this.#tag)), await jobsOf(style.inProgress(this.#tag)));
     return [...this.#complaints, ...found].map(
       (what) => `${this.#tag} (${style.name}): ${what.replaceAll(PADDING, '')}`,
     );
   }
 
-  #outcomeOf(answer: Answer): Outcome {
+  #outcomeOf(answer: CallResult): OperationOutcome {
     if (answer.kind === 'answered') return 'applied';
     if (answer.kind === 'rejected' || answer.kind === 'unreachable') return 'rejected';
     if (answer.kind === 'wrong') this.#complaints.push(`wrong answer: ${answer.text}`);

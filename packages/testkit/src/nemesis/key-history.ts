@@ -23,9 +23,9 @@
  */
 
 /** A key's value, or null if the key does not exist. */
-export type Held = string | null;
+export type ValueOrNull = string | null;
 
-export type Fault =
+export type AnomalyKind =
   /** A write that was acknowledged or read is missing at the end, and no later write replaced it. */
   | 'lost'
   /** A read at `strict` returned a value that had been overwritten before the read began. */
@@ -53,7 +53,7 @@ export function isViolation({ fault }: Violation): boolean {
 }
 
 export interface Violation {
-  readonly fault: Fault;
+  readonly fault: AnomalyKind;
   readonly key: string;
   readonly text: string;
 }
@@ -64,21 +64,21 @@ type Outcome = 'pending' | 'acknowledged' | 'rejected' | 'unknown';
  * The values that a client had read when it obtained the causal context for a write. The write is allowed to replace
  * these values.
  */
-export interface Basis {
+export interface ContextValues {
   readonly values: readonly string[];
 }
 
 export interface Write {
   /** The value that was written, or null if the write is a delete. */
-  readonly value: Held;
+  readonly value: ValueOrNull;
   /**
    * Whether the write is known to go through a partition leader. That is the case if it was sent at consistency level
    * `strict`, or if its reply reported a leader.
    */
-  isLed: boolean;
+  isThroughLeader: boolean;
   /** True for a delete for which the leader found no value, and therefore wrote nothing. */
   isVoid: boolean;
-  readonly basis: Basis | undefined;
+  readonly basis: ContextValues | undefined;
   readonly sent: number;
   outcome: Outcome;
   /** The time at which the write completed, or Infinity if it may still take effect. */
@@ -94,7 +94,7 @@ interface Floor {
   set: number;
 }
 
-export interface ReadMark {
+export interface ReadLowerBound {
   readonly isStrict: boolean;
   readonly strict: Readonly<Floor>;
   readonly quorum: Readonly<Floor>;
@@ -126,19 +126,27 @@ export class KeyHistory {
     return this.#writes;
   }
 
-  sent(at: number, value: Held, isStrict: boolean, basis?: Basis): Write {
-    const write: Write = { value, isLed: isStrict, isVoid: false, basis, sent: at, outcome: 'pending', over: Infinity };
+  sent(at: number, value: ValueOrNull, isStrict: boolean, basis?: ContextValues): Write {
+    const write: Write = {
+      value,
+      isThroughLeader: isStrict,
+      isVoid: false,
+      basis,
+      sent: at,
+      outcome: 'pending',
+      over: Infinity,
+    };
     this.#writes.push(write);
     if (value !== null) this.#byValue.set(value, write);
     return write;
   }
 
   /** Records an acknowledgement. Until then the write may or may not take effect. */
-  acknowledged(write: Write, at: number, isLed: boolean = write.isLed): void {
-    write.isLed = isLed;
+  acknowledged(write: Write, at: number, isThroughLeader: boolean = write.isThroughLeader): void {
+    write.isThroughLeader = isThroughLeader;
     write.outcome = 'acknowledged';
     write.over = at;
-    this.#raise(write, isLed);
+    this.#raise(write, isThroughLeader);
   }
 
   /**
@@ -147,7 +155,7 @@ export class KeyHistory {
    * afterwards.
    */
   foundNothing(write: Write, at: number): void {
-    write.isVoid = write.isLed;
+    write.isVoid = write.isThroughLeader;
     write.outcome = 'acknowledged';
     write.over = at;
   }
@@ -162,9 +170,9 @@ export class KeyHistory {
 
   /**
    * Call this before sending a read. It returns the send times of the newest writes that the read must observe. When
-   * the reply arrives, pass that result to the method `shown`, which checks the value that was read.
+   * the reply arrives, pass that result to the method `checkRead`, which checks the value that was read.
    */
-  mark(isStrict: boolean): ReadMark {
+  mark(isStrict: boolean): ReadLowerBound {
     return { isStrict, strict: { ...this.#strict }, quorum: { ...this.#quorum } };
   }
 
@@ -172,21 +180,21 @@ export class KeyHistory {
    * Checks the value that a read returned, and returns the anomaly if there is one. The second argument says how recent
    * the value must be. The caller obtains it from the method `mark` before sending the read.
    */
-  shown(found: Held, { isStrict, strict, quorum }: ReadMark): Violation | undefined {
+  checkRead(found: ValueOrNull, { isStrict, strict, quorum }: ReadLowerBound): Violation | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'a read');
-    const isStale = isStrict && this.#isBelow(write, strict);
-    const isBehind = !isStale && this.#isBelow(write, quorum);
+    const isStale = isStrict && this.#isOutdated(write, strict);
+    const isBehind = !isStale && this.#isOutdated(write, quorum);
     if (write !== undefined && isStrict) this.#raise(write, true);
     if (!isStale && !isBehind) return undefined;
     return isStale ? this.#outdated('stale', write, strict, strict) : this.#violation('behind', found, quorum);
   }
 
   /** Checks the final value, after all faults have healed. */
-  atEnd(found: Held): Violation | undefined {
+  checkFinalValue(found: ValueOrNull): Violation | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'the key');
-    if (!this.#isBelow(write, this.#quorum)) return undefined;
+    if (!this.#isOutdated(write, this.#quorum)) return undefined;
     return this.#outdated('lost', write, this.#quorum, this.#strict);
   }
 
@@ -194,7 +202,7 @@ export class KeyHistory {
    * Checks the final siblings (concurrent values) of a key whose writes all carried a causal context. `held` lists the
    * values found on all of the key's replicas.
    */
-  versionsAtEnd(held: readonly string[]): Violation[] {
+  checkFinalSiblings(held: readonly string[]): Violation[] {
     const violations: Violation[] = [];
     for (const value of held) {
       const outcome = this.#byValue.get(value)?.outcome ?? 'rejected';
@@ -225,7 +233,7 @@ export class KeyHistory {
    * A returned value is outdated if its write completed before one of those newest writes was sent. A missing value is
    * outdated if the read had to observe a SET, and every delete completed before that SET was sent.
    */
-  #isBelow(write: Write | undefined, floor: Readonly<Floor>): boolean {
+  #isOutdated(write: Write | undefined, floor: Readonly<Floor>): boolean {
     if (write !== undefined) return write.over < floor.any;
     if (floor.set === 0) return false;
     return !this.#deletes().some(({ over }) => over > floor.set);
@@ -248,22 +256,25 @@ export class KeyHistory {
     led: Readonly<Floor>,
   ): Violation {
     const found = write?.value ?? null;
-    if (this.#reordersHints && this.#stampsExplain(write, led)) return this.#violation('reordered', found, floor);
-    const broken = this.#reordersHints && this.#isBelow(write, led) ? led : floor;
+    if (this.#reordersHints && this.#clockSkewExplains(write, led)) return this.#violation('reordered', found, floor);
+    const broken = this.#reordersHints && this.#isOutdated(write, led) ? led : floor;
     const isRisen = found !== null && this.#deletes().some(({ sent }) => sent === broken.any);
     return this.#violation(isRisen ? 'risen' : fault, found, broken);
   }
 
-  #stampsExplain(write: Write | undefined, led: Readonly<Floor>): boolean {
+  #clockSkewExplains(write: Write | undefined, led: Readonly<Floor>): boolean {
     if (write === undefined) {
       const deletes = this.#deletes();
-      return deletes.some(({ isLed }) => !isLed) || (deletes.length > 0 && !this.#isBelow(undefined, led));
+      return (
+        deletes.some(({ isThroughLeader }) => !isThroughLeader) ||
+        (deletes.length > 0 && !this.#isOutdated(undefined, led))
+      );
     }
-    if (!this.#isBelow(write, led)) return true;
+    if (!this.#isOutdated(write, led)) return true;
     // The read returned a value that a later write through a leader should have replaced. Clock skew can explain that
     // only if the value was not known to go through a leader, and several values were written to the key. If it is the
     // only value, the later write is a delete that must have seen and removed it, whatever the timestamps.
-    return !write.isLed && this.#byValue.size > 1;
+    return !write.isThroughLeader && this.#byValue.size > 1;
   }
 
   #forged(value: string, where: string): Violation {
@@ -272,7 +283,7 @@ export class KeyHistory {
     return { fault: 'forged', key: this.key, text: `${where} has ${value}, ${why}` };
   }
 
-  #violation(fault: Fault, found: Held, floor: Readonly<Floor>): Violation {
+  #violation(fault: AnomalyKind, found: ValueOrNull, floor: Readonly<Floor>): Violation {
     const sent = found === null ? floor.set : floor.any;
     const missed = this.#writes.find((write) => write.sent === sent);
     const name = missed?.value ?? 'a delete';

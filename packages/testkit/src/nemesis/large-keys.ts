@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ErrorReply, type Reply, textOf } from '../clients/reply-reader.ts';
 import { until } from '../until.ts';
-import type { Answer, NemesisClient } from './client.ts';
+import type { CallResult, NemesisClient } from './client.ts';
 import { readBurst } from './read-burst.ts';
 
 type Words = readonly string[];
@@ -41,7 +41,7 @@ export const LARGE_CALLS = [
 export type LargeCall = (typeof LARGE_CALLS)[number];
 
 /** The numbers of counted runs that an outcome allows. */
-const ALLOWED_RUNS: Readonly<Record<Answer['kind'], readonly number[]>> = {
+const ALLOWED_RUNS: Readonly<Record<CallResult['kind'], readonly number[]>> = {
   answered: [1],
   rejected: [0],
   unreachable: [0],
@@ -53,9 +53,9 @@ export class LargeKeys {
   readonly violations: string[] = [];
   readonly #tag: string;
   readonly #size: number;
-  readonly #outcomes = new Map<string, Answer['kind']>();
+  readonly #outcomes = new Map<string, CallResult['kind']>();
   /** The keys of the SADD calls that have yet to be checked and deleted. */
-  readonly #addedSets = new Map<string, Answer['kind']>();
+  readonly #addedSets = new Map<string, CallResult['kind']>();
   #lastId = 0;
 
   /** `size` is that of each sorted set, and a multiple of 400. The other sizes follow from it. */
@@ -73,7 +73,7 @@ export class LargeKeys {
       command: (names: string[], at: number) => Words,
     ): Promise<void> => {
       for (let at = 0; at < count; at += CHUNK) {
-        await insist(client, command(names(from + at, Math.min(CHUNK, count - at)), at));
+        await retryUntilAnswered(client, command(names(from + at, Math.min(CHUNK, count - at)), at));
       }
     };
     const append = (at: number, elements: Words): Words => [
@@ -87,13 +87,13 @@ export class LargeKeys {
     await fill(0, size, (some) => ['ZADD', this.#key('a'), ...some.flatMap((name) => ['1', name])]);
     await fill(size / 2, size, (some) => ['ZADD', this.#key('b'), ...some.flatMap((name) => ['1', name])]);
     await fill(0, 2 * size, (some) => ['SADD', this.#key('set'), ...some]);
-    await insist(client, append(0, [MARKER]));
+    await retryUntilAnswered(client, append(0, [MARKER]));
     await fill(0, 8 * size, (some, at) => append(at + 1, some));
-    await insist(client, append(8 * size + 1, [MARKER]));
+    await retryUntilAnswered(client, append(8 * size + 1, [MARKER]));
   }
 
   /** Makes one call and checks its reply. Returns its outcome, or one for each client of a burst. */
-  async call(name: LargeCall, client: Client, ports: readonly number[]): Promise<Answer['kind'][]> {
+  async call(name: LargeCall, client: Client, ports: readonly number[]): Promise<CallResult['kind'][]> {
     const size = this.#size;
     const id = String((this.#lastId += 1));
     const script = (source: string, key: string): Words[] => [['EVAL', source, '2', key, this.#key('runs'), id]];
@@ -140,7 +140,7 @@ export class LargeKeys {
       return ((await this.observe(client)) && this.#addedSets.size === 0) || undefined;
     });
     for (const [id, outcome] of this.#outcomes) {
-      const runs = Number(plain(await insist(client, ['HGET', this.#key('runs'), id])));
+      const runs = Number(plain(await retryUntilAnswered(client, ['HGET', this.#key('runs'), id])));
       if (!ALLOWED_RUNS[outcome].includes(runs)) this.#report(`call ${id} was ${outcome}, and ran ${runs} times`);
     }
   }
@@ -156,14 +156,20 @@ export class LargeKeys {
     ];
   }
 
-  async #counted(name: string, client: Client, id: string, commands: Words[], right: Plain): Promise<Answer['kind']> {
+  async #counted(
+    name: string,
+    client: Client,
+    id: string,
+    commands: Words[],
+    right: Plain,
+  ): Promise<CallResult['kind']> {
     const outcome = this.#check(`call ${id} (${name})`, await client.askAll(commands), right);
     this.#outcomes.set(id, outcome);
     return outcome;
   }
 
   /** The key is new, so a second run would reply 0. */
-  async #addSet(client: Client, id: string): Promise<Answer['kind']> {
+  async #addSet(client: Client, id: string): Promise<CallResult['kind']> {
     const [key, count] = [this.#key(`added${id}`), 1.25 * this.#size];
     const outcome = this.#check(`call ${id} (SADD)`, await client.ask(['SADD', key, ...names(0, count)]), count);
     this.#addedSets.set(key, outcome);
@@ -187,14 +193,14 @@ export class LargeKeys {
     }
   }
 
-  async #readBurst(ports: readonly number[]): Promise<Answer['kind'][]> {
+  async #readBurst(ports: readonly number[]): Promise<CallResult['kind'][]> {
     const count = 0.4 * this.#size;
     const command = ['LRANGE', this.#key('list'), '1', String(count)];
     const answers = await readBurst(ports, this.#size / 400, command, names(0, count));
     return answers.map((answer) => this.#check('LRANGE', answer, null));
   }
 
-  #check(what: string, answer: Answer, right: Plain): Answer['kind'] {
+  #check(what: string, answer: CallResult, right: Plain): CallResult['kind'] {
     if (answer.kind === 'wrong') this.#report(`${what}: ${answer.text}`);
     if (answer.kind === 'answered' && !isDeepStrictEqual(plain(answer.reply), right)) {
       this.#report(`${what} got ${JSON.stringify(plain(answer.reply))} instead of ${JSON.stringify(right)}`);
@@ -212,7 +218,7 @@ export class LargeKeys {
 }
 
 /** Repeats an idempotent command until it is answered. */
-async function insist(client: Client, command: Words): Promise<Reply> {
+async function retryUntilAnswered(client: Client, command: Words): Promise<Reply> {
   const { reply } = await until(`the ring answers ${command[0]}`, HEAL_MS, async () => {
     const answer = await client.ask(command);
     if (answer.kind === 'wrong') throw new Error(answer.text);

@@ -8,28 +8,28 @@ import { LARGE_CALLS, type LargeCall, LargeKeys } from './large-keys.ts';
 const THINK_MS = 2000;
 const OBSERVE_MS = 200;
 
-export interface LargeOptions {
+export interface LargeLoadOptions {
   readonly clients: number;
   /** The number of members in each of the two sorted sets; a multiple of 400. The other sizes follow from it. */
   readonly size: number;
 }
 
-export interface LargeCount {
+export interface LargeCallStats {
   answered: number;
   /** Calls that were rejected, or whose outcome is unknown. */
   failed: number;
   slowestMs: number;
 }
 
-export class LargeLoad {
-  readonly counts: ReadonlyMap<LargeCall, LargeCount>;
+export class LargeCollectionLoad {
+  readonly counts: ReadonlyMap<LargeCall, LargeCallStats>;
   readonly #ports: readonly number[];
   readonly #random: Random;
   readonly #keys: readonly LargeKeys[];
   #loops: Promise<void>[] = [];
   #isRunning = true;
 
-  constructor(ports: readonly number[], random: Random, { clients, size }: LargeOptions) {
+  constructor(ports: readonly number[], random: Random, { clients, size }: LargeLoadOptions) {
     this.#ports = ports;
     this.#random = random;
     this.#keys = Array.from({ length: clients }, (_, n) => new LargeKeys(`large${n}`, size));
@@ -71,7 +71,7 @@ export class LargeLoad {
       // Each call has a new connection, and so a random coordinator.
       using client = this.#client(`caller ${index} ${turn}`, turn % 2 === 0);
       const name = LARGE_CALLS[(2 * index + turn) % LARGE_CALLS.length] as LargeCall;
-      const count = this.counts.get(name) as LargeCount;
+      const count = this.counts.get(name) as LargeCallStats;
       const beganMs = performance.now();
       const outcomes = await keys.call(name, client, this.#ports);
       for (const outcome of outcomes) count[outcome === 'answered' ? 'answered' : 'failed'] += 1;

@@ -16,9 +16,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { textOf, type Reply } from '../clients/reply-reader.ts';
-import { NemesisClient, type Answer } from './client.ts';
+import { NemesisClient, type CallResult } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type Basis, type Violation, type Write } from './key-history.ts';
+import { KeyHistory, type ContextValues, type Violation, type Write } from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
@@ -29,7 +29,7 @@ const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once', 'expir
  * of them is deleted. The deletes are delayed in this way so that a key's write and its delete often happen during
  * different faults.
  */
-const DOOMED_KEYS = 200;
+const MAX_AWAITING_DELETE = 200;
 
 export const SIBLINGS_DB = 1;
 /** The database that holds only the keys that are written once and left to expire. */
@@ -82,7 +82,7 @@ export class NemesisLoad {
   expiring = 0;
   readonly #options: LoadOptions;
   readonly #live: Slot[] = [];
-  readonly #doomed: NemesisKey[] = [];
+  readonly #awaitingDelete: NemesisKey[] = [];
   #events = 0;
   #values = 0;
   #isRunning = true;
@@ -143,13 +143,13 @@ export class NemesisLoad {
   }
 
   async #once(client: NemesisClient, draw: Random): Promise<boolean> {
-    if (client.isStrict && this.#doomed.length > DOOMED_KEYS) {
-      const [doomed] = this.#doomed.splice(draw.below(DOOMED_KEYS), 1);
+    if (client.isStrict && this.#awaitingDelete.length > MAX_AWAITING_DELETE) {
+      const [doomed] = this.#awaitingDelete.splice(draw.below(MAX_AWAITING_DELETE), 1);
       return this.#delete(client, doomed as NemesisKey);
     }
     const key = this.#newKey('once');
     const isReached = await this.#set(client, key, draw);
-    if (isReached && draw.below(2) === 0) this.#doomed.push(key);
+    if (isReached && draw.below(2) === 0) this.#awaitingDelete.push(key);
     return isReached;
   }
 
@@ -177,7 +177,7 @@ export class NemesisLoad {
    * Sets a key to a value that expires within seconds. The expiry is an absolute time from the test's own clock. A
    * relative expiry would depend on the node's clock, which a fault may have set an hour ahead.
    */
-  async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<Answer> {
+  async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<CallResult> {
     const expiresAtMs = Date.now() + 100 + draw.below(MAX_LIFETIME_MS - 100);
     const answer = await client.ask(['SET', key, this.#value(draw), 'PXAT', String(expiresAtMs)]);
     if (this.#take('write', client, answer) !== undefined) this.expiring += 1;
@@ -201,7 +201,7 @@ export class NemesisLoad {
     const answer = await client.ask(['GET', history.key]);
     const reply = this.#take('read', client, answer);
     if (reply === undefined) return answer.kind !== 'unreachable';
-    this.#note(history.shown(reply === null ? null : textOf(reply), mark));
+    this.#note(history.checkRead(reply === null ? null : textOf(reply), mark));
     return true;
   }
 
@@ -228,7 +228,7 @@ export class NemesisLoad {
     const reply = this.#take('read', client, answer);
     if (!Array.isArray(reply)) return answer.kind !== 'unreachable';
     const [context, ...values] = reply.map((item) => textOf(item));
-    this.#note(history.shown(values[0] ?? null, mark));
+    this.#note(history.checkRead(values[0] ?? null, mark));
     if (draw.fraction() < 0.3) return true;
     await sleep(draw.below(4) === 0 ? draw.fraction() * 100 : 0);
     const value = this.#value(draw);
@@ -241,7 +241,7 @@ export class NemesisLoad {
     history: KeyHistory,
     args: readonly string[],
     value: string | null,
-    basis?: Basis,
+    basis?: ContextValues,
   ): Promise<boolean> {
     let write: Write | undefined;
     const answer = await client.ask(args, () => {
@@ -262,7 +262,7 @@ export class NemesisLoad {
    * Records an operation's outcome in `counts`. Returns the server's reply, or `undefined` if the operation did not
    * succeed.
    */
-  #take(what: 'read' | 'write', client: NemesisClient, answer: Answer): Reply | undefined {
+  #take(what: 'read' | 'write', client: NemesisClient, answer: CallResult): Reply | undefined {
     const level = client.isStrict ? 'strict' : 'quorum';
     if (answer.kind === 'wrong') this.complaints.push(answer.text);
     const detail = 'code' in answer ? ` ${answer.code}` : '';

@@ -3,7 +3,7 @@
  * this process, which also runs the proxies between the nodes.
  */
 import { encode, RawClient } from '../clients/raw-client.ts';
-import { type Answer, answerOfError, LARGE_ANSWER_MS } from './client.ts';
+import { type CallResult, classifyErrorReply, LONG_REPLY_TIMEOUT_MS } from './client.ts';
 
 const MINUS = 0x2d;
 const LINE_FEED = 0x0a;
@@ -17,13 +17,13 @@ export async function readBurst(
   count: number,
   command: readonly string[],
   elements: readonly string[],
-): Promise<Answer[]> {
+): Promise<CallResult[]> {
   const clients = await Promise.all(
     Array.from({ length: count }, (_, n) => connect(ports[n % ports.length] as number)),
   );
   // RESP encodes a command as an array of bulk strings, so `encode` also produces the expected reply.
   const [request, expected] = [encode(command), encode(elements)];
-  const unreachable = Promise.resolve<Answer>({ kind: 'unreachable' });
+  const unreachable = Promise.resolve<CallResult>({ kind: 'unreachable' });
   return Promise.all(clients.map((client) => (client === undefined ? unreachable : read(client, request, expected))));
 }
 
@@ -39,23 +39,23 @@ async function connect(port: number): Promise<RawClient | undefined> {
 }
 
 /** Compares the reply with `expected` as it arrives, and closes the connection once the outcome is known. */
-function read({ closed, socket }: RawClient, request: Buffer, expected: Buffer): Promise<Answer> {
-  let answer: Answer = { kind: 'unknown', code: 'no answer' };
+function read({ closed, socket }: RawClient, request: Buffer, expected: Buffer): Promise<CallResult> {
+  let answer: CallResult = { kind: 'unknown', code: 'no answer' };
   let received = 0;
   let error = '';
-  const end = (last: Answer): void => {
+  const end = (last: CallResult): void => {
     answer = last;
     socket.destroy();
   };
   socket.removeAllListeners('data').on('data', (chunk: Buffer) => {
     if (received === 0 && (error !== '' || chunk[0] === MINUS)) {
       error += chunk.toString();
-      if (chunk.at(-1) === LINE_FEED) end(answerOfError('LRANGE', error.slice(1, -2), true));
+      if (chunk.at(-1) === LINE_FEED) end(classifyErrorReply('LRANGE', error.slice(1, -2), true));
     } else if (!chunk.equals(expected.subarray(received, received + chunk.length))) {
       end({ kind: 'wrong', text: `the reply differs within ${chunk.length} bytes from byte ${received}` });
     } else if ((received += chunk.length) === expected.length) end({ kind: 'answered', reply: null });
   });
-  socket.setTimeout(LARGE_ANSWER_MS, () => socket.destroy());
+  socket.setTimeout(LONG_REPLY_TIMEOUT_MS, () => socket.destroy());
   socket.write(request);
   return closed.then(() => answer);
 }

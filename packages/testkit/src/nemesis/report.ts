@@ -1,15 +1,15 @@
 /** The result of a nemesis run, as data and as human-readable lines. */
-import { evidenceOf } from './acknowledgements.ts';
-import { pauseText } from './faults/election-watch.ts';
+import { writeLogLinesOf } from './write-log.ts';
+import { pauseText } from './faults/election-monitor.ts';
 import type { CommandResult, NemesisRing } from './faults/ring.ts';
-import type { FaultCount, Trouble } from './faults/trouble.ts';
-import type { Verdict } from './judge.ts';
-import { type Fault, isViolation, type Violation } from './key-history.ts';
-import type { LargeCount, LargeLoad } from './large-load.ts';
+import type { FaultCount, FaultScheduler } from './faults/fault-scheduler.ts';
+import type { FinalCheckCounts } from './final-check.ts';
+import { type AnomalyKind, isViolation, type Violation } from './key-history.ts';
+import type { LargeCallStats, LargeCollectionLoad } from './large-load.ts';
 import type { NemesisLoad } from './load.ts';
-import type { OrderedLoad } from './ordered-load.ts';
+import type { LinearizabilityLoad } from './linearizability-load.ts';
 import type { QueueLoad } from './queue-load.ts';
-import type { Disorder } from './slot-history.ts';
+import type { LinearizabilityViolation } from './slot-history.ts';
 
 const MAX_LISTED = 20;
 
@@ -26,7 +26,7 @@ export interface NemesisReport {
    * The number of anomalies of each kind. Two kinds are allowed and are not violations: `behind` (a stale read at
    * `quorum`) and `reordered` (a write accepted without a leader took effect out of real-time order).
    */
-  readonly findings: Readonly<Record<Fault, number>>;
+  readonly findings: Readonly<Record<AnomalyKind, number>>;
   readonly faults: Readonly<Record<string, FaultCount>>;
   /** The faults that cannot be injected on this machine, with the reason. */
   readonly impossible: Readonly<Record<string, string>>;
@@ -64,7 +64,7 @@ export interface NemesisReport {
   /** Results of the job queues. `violations` describes the jobs that were lost or delivered twice. */
   readonly jobs: QueueLoad['totals'] & { readonly violations: readonly string[] };
   /** Results of the large transactions, scripts and commands. */
-  readonly large: { readonly calls: Readonly<Record<string, LargeCount>>; readonly violations: readonly string[] };
+  readonly large: { readonly calls: Readonly<Record<string, LargeCallStats>>; readonly violations: readonly string[] };
   /** The total length of the calm periods, and the elections in them. */
   readonly elections: { readonly calmSeconds: number; readonly unprovoked: readonly string[] };
   /** Describes the pause of a node's event loop that used the most CPU time. */
@@ -83,29 +83,29 @@ export interface NemesisReport {
 }
 
 /** The results of the final checks that follow the load. Checks after the first failed one have no result. */
-export interface Ending {
+export interface FinalCheckResults {
   readonly failures: string[];
   converge?: CommandResult;
   verify?: CommandResult;
   unswept?: number;
-  verdict?: Verdict;
-  disorders: readonly Disorder[];
+  verdict?: FinalCheckCounts;
+  disorders: readonly LinearizabilityViolation[];
   queueViolations: readonly string[];
 }
 
-export interface Outcome extends Ending {
+export interface NemesisRunState extends FinalCheckResults {
   readonly seed: string;
   readonly impossible: Readonly<Record<string, string>>;
   readonly loadMs: number;
   readonly ring: NemesisRing;
   readonly load: NemesisLoad;
-  readonly ordered: OrderedLoad;
+  readonly ordered: LinearizabilityLoad;
   readonly queues: QueueLoad;
-  readonly large: LargeLoad;
-  readonly trouble: Trouble;
+  readonly large: LargeCollectionLoad;
+  readonly trouble: FaultScheduler;
 }
 
-export function nemesisReport(outcome: Outcome): NemesisReport {
+export function nemesisReport(outcome: NemesisRunState): NemesisReport {
   const { ring, load, ordered, converge, verify, verdict, disorders, failures } = outcome;
   const findings = { lost: 0, stale: 0, risen: 0, forged: 0, countedTwice: 0, behind: 0, reordered: 0 };
   for (const { fault } of load.violations) findings[fault] += 1;
@@ -158,7 +158,7 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
     crashes,
     failures,
     evidence: [
-      ...evidenceOf(load, new Set(violations.slice(0, MAX_LISTED).map(({ key }) => key))),
+      ...writeLogLinesOf(load, new Set(violations.slice(0, MAX_LISTED).map(({ key }) => key))),
       ...disorders.slice(0, MAX_LISTED).flatMap(({ evidence }) => evidence),
     ],
   };

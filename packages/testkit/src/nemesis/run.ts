@@ -7,20 +7,20 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
-import { writeAcknowledgements } from './acknowledgements.ts';
+import { saveWriteLog } from './write-log.ts';
 import { NemesisClient } from './client.ts';
 import { FAULTS, type FaultName } from './faults/faults.ts';
 import { NemesisRing } from './faults/ring.ts';
-import { whyNoSmallDisk } from './faults/small-disk.ts';
-import { Trouble } from './faults/trouble.ts';
-import { countUnswept, JUDGES, judgeKeys } from './judge.ts';
+import { whyTmpfsIsUnavailable } from './faults/small-disk.ts';
+import { FaultScheduler } from './faults/fault-scheduler.ts';
+import { countUndeletedExpiredKeys, FINAL_READ_CONNECTIONS, checkAllKeys } from './final-check.ts';
 import { isViolation } from './key-history.ts';
-import { LargeLoad, type LargeOptions } from './large-load.ts';
+import { LargeCollectionLoad, type LargeLoadOptions } from './large-load.ts';
 import { NemesisLoad, SIBLINGS_DB } from './load.ts';
-import { leaderMix, strictMix } from './mixes.ts';
-import { judgeHistories, OrderedLoad } from './ordered-load.ts';
+import { leaderOnlyMix, strictLevelMix } from './command-mixes.ts';
+import { checkLinearizability, LinearizabilityLoad } from './linearizability-load.ts';
 import { QueueLoad } from './queue-load.ts';
-import { type Ending, nemesisReport, type NemesisReport } from './report.ts';
+import { type FinalCheckResults, nemesisReport, type NemesisReport } from './report.ts';
 
 /**
  * Flags for every node. The memtable, the log and the reserved disk space are small, so that a run of a few minutes
@@ -37,7 +37,7 @@ export interface NemesisOptions {
   readonly faults: readonly FaultName[];
   /** Maximum duration of a stall, cut or other fault. */
   readonly longestMs: number;
-  readonly large: LargeOptions;
+  readonly large: LargeLoadOptions;
   /** The length of the periods without faults, in which any election fails the run. Use 0 on a busy machine. */
   readonly calmMs: number;
   /** Keep the data and logs even if the run passes. */
@@ -53,14 +53,14 @@ export interface NemesisOptions {
   readonly progress?: (line: string) => void;
 }
 
-interface Cast {
+interface RunParts {
   readonly ring: NemesisRing;
   readonly random: SimRandom;
   readonly load: NemesisLoad;
-  readonly ordered: OrderedLoad;
+  readonly ordered: LinearizabilityLoad;
   readonly queues: QueueLoad;
-  readonly large: LargeLoad;
-  readonly trouble: Trouble;
+  readonly large: LargeCollectionLoad;
+  readonly trouble: FaultScheduler;
 }
 
 /**
@@ -87,17 +87,17 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
     keepsData = true;
     options.progress?.(`${nodes} nodes run in ${ring.folder}`);
     const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, reordersHints });
-    const trouble = new Trouble(ring, random.fork('trouble'), { faults, longestMs, calmMs });
-    const large = new LargeLoad(ring.ports, random.fork('large'), options.large);
+    const trouble = new FaultScheduler(ring, random.fork('trouble'), { faults, longestMs, calmMs });
+    const large = new LargeCollectionLoad(ring.ports, random.fork('large'), options.large);
     await large.create();
-    const cast = { ring, random, load, large, trouble, ordered: new OrderedLoad(), queues: new QueueLoad() };
-    const loadMs = await torment(cast, options);
-    const ending = await judge(cast, options);
+    const cast = { ring, random, load, large, trouble, ordered: new LinearizabilityLoad(), queues: new QueueLoad() };
+    const loadMs = await runLoadWithFaults(cast, options);
+    const ending = await runFinalChecks(cast, options);
     const report = nemesisReport({ seed, impossible, loadMs, ...cast, ...ending });
     keepsData = !report.isSound || options.keeps === true;
     if (!keepsData) return report;
     writeFileSync(join(ring.folder, 'faults.log'), `${trouble.log.join('\n')}\n`);
-    writeAcknowledgements(join(ring.folder, 'writes.log'), load, cast.ordered);
+    saveWriteLog(join(ring.folder, 'writes.log'), load, cast.ordered);
     return { ...report, folder: ring.folder };
   } finally {
     await ring.remove(keepsData);
@@ -105,18 +105,18 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
 }
 
 function impossibleOf(faults: readonly FaultName[]): Partial<Record<FaultName, string>> {
-  const why = faults.includes('full-disk') ? whyNoSmallDisk() : undefined;
+  const why = faults.includes('full-disk') ? whyTmpfsIsUnavailable() : undefined;
   return why === undefined ? {} : { 'full-disk': why };
 }
 
 /** Runs the client workloads while injecting faults. Returns the elapsed time in ms. */
-async function torment(cast: Cast, options: NemesisOptions): Promise<number> {
+async function runLoadWithFaults(cast: RunParts, options: NemesisOptions): Promise<number> {
   const { ring, random, load, ordered, queues, large, trouble } = cast;
   const { seconds, clients, thinkMs, signal, progress } = options;
   const beganMs = performance.now();
   const callers = Array.from({ length: clients }, (_, n) => {
     const caller = new NemesisClient(ring.ports, random.fork(`ports ${n}`), n % 2 === 0);
-    ordered.add(caller, caller.isStrict ? strictMix : leaderMix, random.fork(`calls ${n}`), thinkMs);
+    ordered.add(caller, caller.isStrict ? strictLevelMix : leaderOnlyMix, random.fork(`calls ${n}`), thinkMs);
     return caller;
   });
   for (let n = 0; n < clients / 2; n += 1) {
@@ -152,25 +152,25 @@ async function torment(cast: Cast, options: NemesisOptions): Promise<number> {
 /**
  * Runs the final checks. It stops at the first step that fails, because later steps would report spurious violations.
  */
-async function judge(cast: Cast, { progress }: NemesisOptions): Promise<Ending> {
+async function runFinalChecks(cast: RunParts, { progress }: NemesisOptions): Promise<FinalCheckResults> {
   const { ring, random, load, ordered, queues, large, trouble } = cast;
-  const ending: Ending = { failures: [...trouble.failures], disorders: [], queueViolations: [] };
+  const ending: FinalCheckResults = { failures: [...trouble.failures], disorders: [], queueViolations: [] };
   if (ending.failures.length > 0) return ending;
   progress?.('torc converge --wait');
   ending.converge = await ring.converge();
   if (!ending.converge.isOk) return ending;
   progress?.('waiting for the expiry sweep');
-  ending.unswept = await countUnswept(ring.ports);
+  ending.unswept = await countUndeletedExpiredKeys(ring.ports);
   progress?.('torc verify');
   ending.verify = await ring.verify();
   progress?.('reading and judging every key');
   const readers = Array.from(
-    { length: JUDGES },
+    { length: FINAL_READ_CONNECTIONS },
     (_, n) => new NemesisClient(ring.ports, random.fork(`reader ${n}`), true),
   );
   try {
-    ending.verdict = await judgeKeys(ring.ports, load);
-    ending.disorders = await judgeHistories(ordered.histories, ...readers);
+    ending.verdict = await checkAllKeys(ring.ports, load);
+    ending.disorders = await checkLinearizability(ordered.histories, ...readers);
     ending.queueViolations = await queues.judge(readers[0] as NemesisClient);
     await large.judge();
   } catch (error) {

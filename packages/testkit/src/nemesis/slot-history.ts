@@ -1,6 +1,6 @@
 /** Records the calls on two keys in the same hash slot, and checks them for linearizability. */
 import { findOrder, type Call } from './find-order.ts';
-import { isReadOnly, STRINGS, type Result, type Transaction } from './string-model.ts';
+import { isReadOnly, STRING_MODEL, type Result, type Transaction } from './string-model.ts';
 
 export type Outcome =
   | { readonly kind: 'answered'; readonly results: readonly Result[] }
@@ -27,7 +27,7 @@ interface Entry {
   readonly outcome: Outcome;
 }
 
-export interface Disorder {
+export interface LinearizabilityViolation {
   readonly text: string;
   /** The history, one line per call. */
   readonly evidence: readonly string[];
@@ -70,7 +70,7 @@ export class SlotHistory {
    * Checks the history for linearizability, and returns the problem if there is one. All recorded operations must have
    * completed. A history that is too complex to check within the search limit is also reported as a problem.
    */
-  judge(): Disorder | undefined {
+  judge(): LinearizabilityViolation | undefined {
     const problem = this.#problem();
     if (problem === undefined) return undefined;
     return { text: `${this.#tag}: ${problem}`, evidence: this.lines };
@@ -79,7 +79,7 @@ export class SlotHistory {
   #problem(): string | undefined {
     const wrong = this.#entries.find(({ outcome }) => outcome.kind === 'wrong');
     if (wrong !== undefined) return `no fault explains ${lineOf(wrong)}`;
-    const order = findOrder(STRINGS, this.#entries.flatMap(callsOf));
+    const order = findOrder(STRING_MODEL, this.#entries.flatMap(callsOf));
     if (order.verdict === 'legal') return undefined;
     if (order.verdict === 'undecided') return 'the linearizability search exceeded its limit';
     return `no order explains ${lineOf(this.#entries.find(({ sent }) => sent === order.stuck.sent) as Entry)}`;

@@ -4,14 +4,14 @@
  */
 import type { Model } from './find-order.ts';
 
-export type Words = readonly string[];
+export type CommandWords = readonly string[];
 
 /** One command, or the commands of one MULTI. */
-export type Transaction = readonly Words[];
+export type Transaction = readonly CommandWords[];
 
 export type Result = string | number | null;
 
-export const STRINGS: Model<Transaction> = {
+export const STRING_MODEL: Model<Transaction> = {
   initial: '[]',
   step(state, commands) {
     const values = new Map(JSON.parse(state) as [string, string][]);
@@ -24,7 +24,7 @@ export function isReadOnly(commands: Transaction): boolean {
   return commands.every(([name]) => name === 'GET');
 }
 
-function run(values: Map<string, string>, [name, key = '', value = '', option]: Words): Result {
+function run(values: Map<string, string>, [name, key = '', value = '', option]: CommandWords): Result {
   const old = values.get(key) ?? null;
   const store = (next: string): string => {
     values.set(key, next);

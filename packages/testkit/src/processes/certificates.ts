@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type CertificateRequest, issue, type KeyPair, makeAuthority } from '@torc/server/tls/authority';
+import { type CertificateRequest, issueCertificate, type KeyPair, createAuthority } from '@torc/server/tls/authority';
 
 export const DAY_MS = 86_400_000;
 
@@ -27,7 +27,7 @@ export class TestAuthority implements Disposable {
   }
 
   static async make(): Promise<TestAuthority> {
-    return new TestAuthority(await makeAuthority(Date.now() + 1000.5 * DAY_MS));
+    return new TestAuthority(await createAuthority(Date.now() + 1000.5 * DAY_MS));
   }
 
   get cert(): string {
@@ -49,7 +49,7 @@ export class TestAuthority implements Disposable {
 
   async #issue(request: Omit<CertificateRequest, 'endsMs'>): Promise<IssuedFiles> {
     const { caFile, folder } = this;
-    const pair = await issue(this.#pair, { endsMs: Date.now() + 100.5 * DAY_MS, ...request });
+    const pair = await issueCertificate(this.#pair, { endsMs: Date.now() + 100.5 * DAY_MS, ...request });
     const [certFile, keyFile] = [join(folder, `${request.name}.crt`), join(folder, `${request.name}.key`)];
     writeFileSync(certFile, pair.cert);
     writeFileSync(keyFile, pair.key);

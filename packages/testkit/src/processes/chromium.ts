@@ -9,11 +9,11 @@ const path = (process.env['PATH'] ?? '')
   .find((file) => existsSync(file));
 
 /** A test's `skip` option: false if Chromium is installed, otherwise the reason for skipping. */
-export const needsChromium: string | false = path === undefined && 'Chromium is not installed (Debian: chromium)';
+export const chromiumMissing: string | false = path === undefined && 'Chromium is not installed (Debian: chromium)';
 
 /** The browser can reach only 127.0.0.1. */
 export function launchChromium(): Promise<Browser> {
-  if (path === undefined) throw new Error(String(needsChromium));
+  if (path === undefined) throw new Error(String(chromiumMissing));
   const args = [
     '--disable-background-networking',
     '--disable-component-update',

@@ -2,13 +2,13 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { launchIn } from './launch.ts';
+import { launchCommandFor } from './launch.ts';
 import { awaitOutput } from './await-output.ts';
 
 const NAMESPACE = ['--pid', '--fork', '--mount-proc', '--kill-child'];
 
 /** A test's `skip` option: false if pid namespaces can be created, otherwise the reason why not. */
-export const noContainers: string | false =
+export const containersUnavailable: string | false =
   spawnSync('unshare', [...NAMESPACE, 'true']).status !== 0 &&
   'pid namespaces cannot be created here: unshare needs root';
 
@@ -36,14 +36,14 @@ export class Container {
   }
 
   static async begin(folder: string): Promise<Container> {
-    const { file, args, cwd, ready } = await launchIn(folder);
+    const { file, args, cwd, ready } = await launchCommandFor(folder);
     const child = spawn('unshare', [...NAMESPACE, file, ...args], { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     return new Container(child, ready);
   }
 
   static async start(folder: string): Promise<Container> {
     const container = await Container.begin(folder);
-    await container.says(container.#ready);
+    await container.waitForOutput(container.#ready);
     return container;
   }
 
@@ -51,7 +51,7 @@ export class Container {
     return Number(this.#ready.exec(this.output)?.[1]);
   }
 
-  async says(wanted: RegExp): Promise<void> {
+  async waitForOutput(wanted: RegExp): Promise<void> {
     await awaitOutput(
       wanted,
       () => this.output,

@@ -17,7 +17,7 @@ const BLOCKS = PEER_PORT_OFFSET / BLOCK_PORTS;
 let unused = { from: 0, to: 0 };
 
 /** Returns the first of `count` consecutive free ports. Their peer ports, 10,000 higher, are free too. */
-export async function freeRow(count: number): Promise<number> {
+export async function freePortRange(count: number): Promise<number> {
   for (;;) {
     while (unused.from + count > unused.to) unused = await claimBlock();
     const first = unused.from;
@@ -31,7 +31,7 @@ export async function freeRow(count: number): Promise<number> {
 
 /** Returns `count` consecutive free ports. */
 export async function freePorts(count: number): Promise<number[]> {
-  return rowFrom(await freeRow(count), count);
+  return rowFrom(await freePortRange(count), count);
 }
 
 function rowFrom(first: number, count: number): number[] {

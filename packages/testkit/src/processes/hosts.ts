@@ -19,7 +19,7 @@ const MAIN = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))
 const PROBE = 'ip link add name a0 type veth peer name b0 && ip link add name c0 type bridge && nft list ruleset';
 
 /** A test's `skip` option: false if network namespaces can be created, otherwise the reason why not. */
-export const noHosts: string | false =
+export const netNamespacesUnavailable: string | false =
   spawnSync('unshare', ['--net', '--mount', '--uts', 'sh', '-c', PROBE]).status !== 0 &&
   'network namespaces cannot be created here: that needs root, ip and nft (Debian: iproute2, nftables)';
 
@@ -45,7 +45,7 @@ export class HostProcess {
     this.ended = once(child, 'close').then(() => (running.delete(child) ? child.exitCode : null));
   }
 
-  async says(wanted: RegExp): Promise<void> {
+  async waitForOutput(wanted: RegExp): Promise<void> {
     await awaitOutput(
       wanted,
       () => this.output,
@@ -196,7 +196,7 @@ export class Network implements AsyncDisposable {
   async #hold(setUp: string): Promise<number> {
     const script = `${setUp} && echo held && exec cat`;
     const holder = this.adopt(new HostProcess('unshare', ['--net', '--mount', '--uts', 'sh', '-c', script]));
-    await holder.says(/^held$/m);
+    await holder.waitForOutput(/^held$/m);
     return holder.child.pid as number;
   }
 

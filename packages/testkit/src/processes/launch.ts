@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
-export interface Launch {
+export interface LaunchCommand {
   readonly file: string;
   readonly args: readonly string[];
   readonly cwd: string;
@@ -22,11 +22,11 @@ export interface Launch {
 
 export const THIS_CHECKOUT: string = fileURLToPath(new URL('../../../../', import.meta.url));
 
-export const againstRedis: boolean = process.env['TORC_TEST_SERVER'] === 'redis-server';
+export const isTestingRedis: boolean = process.env['TORC_TEST_SERVER'] === 'redis-server';
 
 /** A test's `skip` option: false if Torc is under test, otherwise the reason for skipping. */
-export const torcOnly: string | false =
-  againstRedis && 'the test is specific to Torc, and the server under test is Redis';
+export const skipUnlessTorc: string | false =
+  isTestingRedis && 'the test is specific to Torc, and the server under test is Redis';
 
 /**
  * Whether the tests run against a ring with a single member instead of a standalone node. Both must behave the same.
@@ -35,12 +35,12 @@ export const torcOnly: string | false =
 const led: boolean = process.env['TORC_TEST_SERVER'] === 'led';
 
 /** Returns the command that starts the server under test in `folder`. `flags` are passed to `torc start`. */
-export async function launchIn(
+export async function launchCommandFor(
   folder: string,
   flags: readonly string[] = [],
   checkout: string = THIS_CHECKOUT,
-): Promise<Launch> {
-  if (againstRedis) return launchRedis(folder);
+): Promise<LaunchCommand> {
+  if (isTestingRedis) return launchRedis(folder);
   const args = [
     '--conditions=torc-src',
     ...(led ? ['packages/server/test/fixtures/led-node.ts'] : ['packages/cli/src/main.ts', 'start']),
@@ -53,7 +53,7 @@ export async function launchIn(
   return { file: process.execPath, args, cwd: checkout, ready: /^torc ready resp=\S+:(\d+)/m };
 }
 
-async function launchRedis(folder: string): Promise<Launch> {
+async function launchRedis(folder: string): Promise<LaunchCommand> {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
   const { port } = probe.address() as AddressInfo;

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TorcProcess } from './torc-process.ts';
 
-export interface Answered {
+export interface HttpReply {
   readonly status: number;
   readonly text: string;
 }
@@ -14,7 +14,7 @@ export function metricsAddress(torc: TorcProcess): string {
   return address;
 }
 
-export async function askMetricsServer(torc: TorcProcess, path: string, method: string = 'GET'): Promise<Answered> {
+export async function askMetricsServer(torc: TorcProcess, path: string, method: string = 'GET'): Promise<HttpReply> {
   const response = await fetch(`http://${metricsAddress(torc)}${path}`, { method });
   return { status: response.status, text: await response.text() };
 }
@@ -28,7 +28,7 @@ export async function scrape(torc: TorcProcess): Promise<string> {
 }
 
 /** The value of a series, given with its labels exactly as on the page, or `undefined` if it is missing. */
-export function valueOf(page: string, series: string): number | undefined {
+export function metricValueOf(page: string, series: string): number | undefined {
   const line = page.split('\n').find((one) => one.startsWith(`${series} `));
   return line === undefined ? undefined : Number(line.slice(series.length + 1));
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freeRow } from './free-ports.ts';
+import { freePortRange } from './free-ports.ts';
 
 const READY_MS = 60_000;
 const running = new Set<ChildProcess>();
@@ -25,7 +25,7 @@ function missing(): string | false {
 }
 
 /** A server that has commands which Redis 7.0 lacks. */
-export interface NewerServer {
+export interface ReferenceServer {
   readonly name: string;
   readonly program: string;
   /** A reason to skip the test if the server cannot be run here, or false. */
@@ -33,7 +33,7 @@ export interface NewerServer {
 }
 
 /** Finds a server through the environment variable that holds its path, or else on the PATH. */
-export function newerServer(command: string, version: string, variable: string): NewerServer {
+export function findReferenceServer(command: string, version: string, variable: string): ReferenceServer {
   const name = `${command} ${version}`;
   const program = process.env[variable] ?? command;
   const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
@@ -60,7 +60,7 @@ export class RedisProcess implements AsyncDisposable {
 
   static async startProgram(program: string, ...flags: readonly string[]): Promise<RedisProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'redis-test-'));
-    const port = await freeRow(1);
+    const port = await freePortRange(1);
     const plain = ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, '--save', ''];
     const child = spawn(program, [...plain, ...flags], { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
     running.add(child);

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { awaitOutput } from './await-output.ts';
-import { freeRow } from './free-ports.ts';
-import { shardedUnlessChosen } from './layout-flags.ts';
+import { freePortRange } from './free-ports.ts';
+import { defaultShardingFlags } from './layout-flags.ts';
 
 const main = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
 const LIMIT_MS = 120_000;
@@ -20,7 +20,7 @@ process.on('exit', () => {
   for (const child of started) child.kill('SIGKILL');
 });
 
-export interface Ran {
+export interface ShellResult {
   readonly code: number | null;
   readonly out: Buffer;
   readonly text: string;
@@ -28,7 +28,7 @@ export interface Ran {
 }
 
 /** A temporary folder in which shells have `torc` on their PATH. */
-export class Place {
+export class ShellSandbox {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-cli-'));
   readonly #running: RunningTorc[] = [];
 
@@ -38,7 +38,7 @@ export class Place {
   }
 
   /** Runs a command line in bash. Any `torc` command in it connects to the node at `port`. */
-  async sh(line: string, port: number = 1, environment: Readonly<Record<string, string>> = {}): Promise<Ran> {
+  async sh(line: string, port: number = 1, environment: Readonly<Record<string, string>> = {}): Promise<ShellResult> {
     const env = { ...this.environment(port), ...environment };
     const child = spawn('bash', ['-c', line], { cwd: this.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
     started.add(child);
@@ -68,7 +68,7 @@ export class Place {
   async start(wanted: RegExp, ...args: readonly string[]): Promise<RunningTorc> {
     const running = new RunningTorc(this.folder, args);
     this.#running.push(running);
-    await running.says(wanted);
+    await running.waitForOutput(wanted);
     return running;
   }
 
@@ -82,9 +82,9 @@ export class Place {
 
   /** Starts a ring of three nodes, and returns the first node's port. `args` are passed to `torc dev`. */
   async ring(...args: readonly string[]): Promise<number> {
-    const port = await freeRow(3);
+    const port = await freePortRange(3);
     const data = join(this.folder, 'ring');
-    const flags = ['--port', String(port), '--data', data, ...shardedUnlessChosen(args), ...args];
+    const flags = ['--port', String(port), '--data', data, ...defaultShardingFlags(args), ...args];
     await this.start(/^torc cluster ready/m, 'dev', ...flags);
     return port;
   }
@@ -116,7 +116,7 @@ export class RunningTorc {
     }
   }
 
-  async says(wanted: RegExp): Promise<void> {
+  async waitForOutput(wanted: RegExp): Promise<void> {
     await awaitOutput(
       wanted,
       () => this.output,

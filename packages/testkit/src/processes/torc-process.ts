@@ -11,7 +11,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { awaitOutput } from './await-output.ts';
-import { launchIn, THIS_CHECKOUT, type Launch } from './launch.ts';
+import { launchCommandFor, THIS_CHECKOUT, type LaunchCommand } from './launch.ts';
 
 const exitLimitMs = 60_000;
 const keptOutputChars = 64 * 1024;
@@ -43,7 +43,7 @@ export class TorcProcess implements AsyncDisposable {
   /** Like `start`, but runs the release in another checkout. Restarts use that release until `upgrade`. */
   static async startRelease(checkout: string, ...flags: readonly string[]): Promise<TorcProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    const node = new TorcProcess(folder, flags, new Run(await launchIn(folder, flags, checkout)));
+    const node = new TorcProcess(folder, flags, new Run(await launchCommandFor(folder, flags, checkout)));
     node.#checkout = checkout;
     await node.ready();
     return node;
@@ -52,7 +52,7 @@ export class TorcProcess implements AsyncDisposable {
   /** Like `start`, with a limit on open files. */
   static async startLimited(openFiles: number, ...flags: readonly string[]): Promise<TorcProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    const launch = await launchIn(folder, flags);
+    const launch = await launchCommandFor(folder, flags);
     const args = ['-c', `ulimit -n ${openFiles}; exec "$0" "$@"`, launch.file, ...launch.args];
     const node = new TorcProcess(folder, flags, new Run({ ...launch, file: 'sh', args }));
     await node.ready();
@@ -63,7 +63,7 @@ export class TorcProcess implements AsyncDisposable {
   static async beginOn(directory: string, ...flags: readonly string[]): Promise<TorcProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     await cp(directory, folder, { recursive: true });
-    return new TorcProcess(folder, flags, new Run(await launchIn(folder, flags)));
+    return new TorcProcess(folder, flags, new Run(await launchCommandFor(folder, flags)));
   }
 
   /** Like `start`, on a copy of a data directory. */
@@ -76,7 +76,7 @@ export class TorcProcess implements AsyncDisposable {
   /** Like `start`, but does not wait until the node is ready. */
   static async begin(...flags: readonly string[]): Promise<TorcProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    return new TorcProcess(folder, flags, new Run(await launchIn(folder, flags)));
+    return new TorcProcess(folder, flags, new Run(await launchCommandFor(folder, flags)));
   }
 
   /** Waits until the node is ready. Rejects if it exits first. */
@@ -89,12 +89,12 @@ export class TorcProcess implements AsyncDisposable {
    * reach its peers takes another ten seconds to become ready.
    */
   async listening(): Promise<void> {
-    this.#run.port = Number((await this.says(/"event":"ready".*?"port":(\d+)\D/))[1]);
+    this.#run.port = Number((await this.waitForOutput(/"event":"ready".*?"port":(\d+)\D/))[1]);
   }
 
   /** Waits until the output matches. Rejects if the process exits first. */
-  says(wanted: RegExp): Promise<RegExpExecArray> {
-    return this.#run.says(wanted);
+  waitForOutput(wanted: RegExp): Promise<RegExpExecArray> {
+    return this.#run.waitForOutput(wanted);
   }
 
   get port(): number {
@@ -115,7 +115,7 @@ export class TorcProcess implements AsyncDisposable {
   }
 
   /** The name of the signal that ended the process, or else its exit code. Null while the process is running. */
-  get ending(): number | string | null {
+  get exitStatus(): number | string | null {
     const { exitCode, signalCode } = this.#run.child;
     return signalCode ?? exitCode;
   }
@@ -141,7 +141,7 @@ export class TorcProcess implements AsyncDisposable {
    * changes.
    */
   async restart(): Promise<void> {
-    await this.beginAgain();
+    await this.beginRestart();
     await this.ready();
   }
 
@@ -164,15 +164,15 @@ export class TorcProcess implements AsyncDisposable {
   }
 
   /** Like `restart`, but does not wait until the node is ready. */
-  async beginAgain(): Promise<void> {
+  async beginRestart(): Promise<void> {
     if (this.isRunning) throw new Error('restart: the process is still running');
-    this.#run = new Run(await launchIn(this.folder, this.#flags, this.#checkout));
+    this.#run = new Run(await launchCommandFor(this.folder, this.#flags, this.#checkout));
   }
 
   /** Starts a process on the same folder and kills it `afterMs` later, whether it was ready by then or not. */
   async startAndKill(afterMs: number): Promise<void> {
     if (this.isRunning) throw new Error('startAndKill: the process is still running');
-    const run = new Run(await launchIn(this.folder, this.#flags, this.#checkout));
+    const run = new Run(await launchCommandFor(this.folder, this.#flags, this.#checkout));
     const timer = setTimeout(() => run.child.kill('SIGKILL'), afterMs);
     await run.gone;
     clearTimeout(timer);
@@ -196,9 +196,9 @@ class Run {
   readonly gone: Promise<unknown>;
   output = '';
   port = 0;
-  readonly #launch: Launch;
+  readonly #launch: LaunchCommand;
 
-  constructor(launch: Launch) {
+  constructor(launch: LaunchCommand) {
     this.#launch = launch;
     const child = spawn(launch.file, launch.args, { cwd: launch.cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     this.child = child;
@@ -213,11 +213,11 @@ class Run {
 
   async ready(): Promise<void> {
     const { port, ready } = this.#launch;
-    const match = await this.says(ready);
+    const match = await this.waitForOutput(ready);
     this.port = port ?? Number(match[1]);
   }
 
-  says(wanted: RegExp): Promise<RegExpExecArray> {
+  waitForOutput(wanted: RegExp): Promise<RegExpExecArray> {
     return awaitOutput(
       wanted,
       () => this.output,

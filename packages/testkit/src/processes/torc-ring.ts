@@ -4,12 +4,12 @@ import { freePorts } from './free-ports.ts';
 import { RawClient } from '../clients/raw-client.ts';
 import { textOf } from '../clients/reply-reader.ts';
 import { THIS_CHECKOUT } from './launch.ts';
-import { shardedUnlessChosen } from './layout-flags.ts';
+import { defaultShardingFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from '../until.ts';
 
 const joinLimitMs = 60_000;
-const levelLimitMs = 180_000;
+const catchUpLimitMs = 180_000;
 
 export class TorcRing implements AsyncDisposable {
   readonly nodes: readonly TorcProcess[];
@@ -31,15 +31,15 @@ export class TorcRing implements AsyncDisposable {
     attributes: (number: number) => string = () => '',
     ...more: readonly string[]
   ): Promise<TorcRing> {
-    return TorcRing.#found(THIS_CHECKOUT, count, attributes, [...shardedUnlessChosen(more), ...more]);
+    return TorcRing.#bootstrap(THIS_CHECKOUT, count, attributes, [...defaultShardingFlags(more), ...more]);
   }
 
   /** Like `start`, but runs the release in another checkout. */
   static startRelease(checkout: string, count: number, ...more: readonly string[]): Promise<TorcRing> {
-    return TorcRing.#found(checkout, count, () => '', more);
+    return TorcRing.#bootstrap(checkout, count, () => '', more);
   }
 
-  static async #found(
+  static async #bootstrap(
     checkout: string,
     count: number,
     attributes: (number: number) => string,
@@ -62,7 +62,7 @@ export class TorcRing implements AsyncDisposable {
     ];
     const nodes = await Promise.all(names.map((name, i) => TorcProcess.startRelease(checkout, ...flags(name, i))));
     const ring = new TorcRing(nodes, list);
-    await Promise.all(nodes.map((node) => joined(node)));
+    await Promise.all(nodes.map((node) => waitUntilJoined(node)));
     return ring;
   }
 
@@ -78,7 +78,7 @@ export class TorcRing implements AsyncDisposable {
   }
 
   /** Waits until the node reports `up` nodes as up, including itself. */
-  async sees(number: number, up: number): Promise<void> {
+  async waitForNodesUp(number: number, up: number): Promise<void> {
     await until(`node ${number} sees ${up} nodes`, joinLimitMs, async () => {
       using client = await RawClient.connect(this.node(number).port);
       const info = textOf(await client.command('CLUSTER', 'INFO'));
@@ -87,14 +87,14 @@ export class TorcRing implements AsyncDisposable {
   }
 
   /** Waits until the running nodes have detected the stopped ones, and every partition has a leader again. */
-  async failedOver(): Promise<void> {
+  async waitForFailover(): Promise<void> {
     const running = this.nodes.filter(({ isRunning }) => isRunning);
-    for (const node of running) await this.sees(this.nodes.indexOf(node) + 1, running.length);
+    for (const node of running) await this.waitForNodesUp(this.nodes.indexOf(node) + 1, running.length);
     await untilAll('every partition has a leader', running, ({ ring }) => ring?.leaders?.leaderless === 0);
   }
 
   /** Waits until every node reports that the preferred replicas are the leaders. After that, leadership is stable. */
-  async balanced(): Promise<void> {
+  async waitUntilBalanced(): Promise<void> {
     await untilAll('the preferred replicas lead', this.nodes, (status) => isCaughtUp(status) && isBalanced(status));
   }
 
@@ -104,12 +104,12 @@ export class TorcRing implements AsyncDisposable {
 }
 
 /** Waits until the process prints `torc joined`. */
-export async function joined(node: TorcProcess): Promise<void> {
-  await node.says(/^torc joined/m);
+export async function waitUntilJoined(node: TorcProcess): Promise<void> {
+  await node.waitForOutput(/^torc joined/m);
 }
 
 /** Waits until every partition has a leader, and every replica is complete and caught up. */
-export async function level(nodes: readonly TorcProcess[]): Promise<void> {
+export async function waitUntilCaughtUp(nodes: readonly TorcProcess[]): Promise<void> {
   await untilAll('all replicas are caught up', nodes, isCaughtUp);
 }
 
@@ -123,7 +123,7 @@ async function untilAll(
   nodes: readonly TorcProcess[],
   holds: (status: Status) => boolean,
 ): Promise<void> {
-  await until(what, levelLimitMs, async () => (await Promise.all(nodes.map(statusOf))).every(holds) || undefined);
+  await until(what, catchUpLimitMs, async () => (await Promise.all(nodes.map(statusOf))).every(holds) || undefined);
 }
 
 function isCaughtUp({ engine, ring }: Status): boolean {

@@ -1,10 +1,10 @@
 /** Tests that the write ledger detects each kind of data loss, and reports no false positives. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { describeViolation, WriteLedger, type Held } from '../../src/load/write-ledger.ts';
+import { describeViolation, WriteLedger, type ValueOrNull } from '../../src/load/write-ledger.ts';
 
 /** A key with these writes, of which the first `acknowledged` were acknowledged. */
-function ledgerOf(writes: readonly Held[], acknowledged: number): WriteLedger {
+function ledgerOf(writes: readonly ValueOrNull[], acknowledged: number): WriteLedger {
   const ledger = new WriteLedger();
   const attempts = writes.map((value) => ledger.attempt('k', value));
   for (const attempt of attempts.slice(0, acknowledged)) ledger.acknowledge('k', attempt);

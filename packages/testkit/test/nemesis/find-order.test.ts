@@ -3,24 +3,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { findOrder, type Call } from '../../src/nemesis/find-order.ts';
-import { strictMix, transaction } from '../../src/nemesis/mixes.ts';
+import { strictLevelMix, parseTransaction } from '../../src/nemesis/command-mixes.ts';
 import { SlotHistory, type Outcome } from '../../src/nemesis/slot-history.ts';
-import { STRINGS, type Result, type Transaction } from '../../src/nemesis/string-model.ts';
+import { STRING_MODEL, type Result, type Transaction } from '../../src/nemesis/string-model.ts';
 
 type History = readonly Call<Transaction>[];
 
 function done(sent: number, at: number, text: string, ...results: readonly Result[]): Call<Transaction> {
-  return { input: transaction(text), sent, answer: { at, output: JSON.stringify(results) } };
+  return { input: parseTransaction(text), sent, answer: { at, output: JSON.stringify(results) } };
 }
 
 function open(sent: number, text: string): Call<Transaction> {
-  return { input: transaction(text), sent };
+  return { input: parseTransaction(text), sent };
 }
 
 /** Histories that are not linearizable. In each, the last call causes the violation. */
 const ILLEGAL: Readonly<Record<string, History>> = {
   'a stale read': [done(1, 2, 'SET a x', 'OK'), done(3, 4, 'GET a', null)],
-  'a read that misses an already observed write': [open(1, 'SET a x'), done(2, 3, 'GET a', 'x'), done(4, 5, 'GET a', null)],
+  'a read that misses an already observed write': [
+    open(1, 'SET a x'),
+    done(2, 3, 'GET a', 'x'),
+    done(4, 5, 'GET a', null),
+  ],
   'a read of a write that was not yet sent': [open(3, 'SET a x'), done(1, 2, 'GET a', 'x')],
   'a lost increment': [done(1, 3, 'INCR a', 1), done(2, 4, 'INCR a', 1)],
   'an INCR applied twice': [open(1, 'INCR a'), done(2, 3, 'INCR a', 3)],
@@ -38,21 +42,21 @@ const ILLEGAL: Readonly<Record<string, History>> = {
 
 for (const [name, history] of Object.entries(ILLEGAL)) {
   test(`a history with ${name} is not linearizable`, () => {
-    assert.deepEqual(findOrder(STRINGS, history), { verdict: 'illegal', stuck: history.at(-1) });
-    assert.equal(findOrder(STRINGS, history.slice(0, -1)).verdict, 'legal');
+    assert.deepEqual(findOrder(STRING_MODEL, history), { verdict: 'illegal', stuck: history.at(-1) });
+    assert.equal(findOrder(STRING_MODEL, history.slice(0, -1)).verdict, 'legal');
   });
 }
 
 test('a linearizability search that reaches its state limit returns `undecided`', () => {
   const appends = [1, 2, 3, 4, 5].map((n) => open(n, `APPEND a ${n}`));
-  assert.equal(findOrder(STRINGS, [...appends, done(6, 7, 'GET a', '54321')], 10).verdict, 'undecided');
+  assert.equal(findOrder(STRING_MODEL, [...appends, done(6, 7, 'GET a', '54321')], 10).verdict, 'undecided');
 });
 
 test('a later read may see a write whose outcome was unknown, but never a rejected one', async () => {
   for (const kind of ['unknown', 'rejected'] as const) {
     const history = new SlotHistory('s');
     const play = (text: string, outcome: Outcome): Promise<Outcome> =>
-      history.call({ via: 'n1', call: () => Promise.resolve(outcome) }, transaction(text));
+      history.call({ via: 'n1', call: () => Promise.resolve(outcome) }, parseTransaction(text));
     await play('SET a x', { kind, code: '' });
     await play('GET a', { kind: 'answered', results: [null] });
     await play('GET a', { kind: 'answered', results: ['x'] });
@@ -70,9 +74,9 @@ function permutations(calls: History): History[] {
 
 /** Checks one order directly against the definition. An open call that never takes effect is placed last. */
 function isLinearization(calls: History): boolean {
-  let state = STRINGS.initial;
+  let state = STRING_MODEL.initial;
   return calls.every(({ input, answer }, n) => {
-    const next = STRINGS.step(state, input);
+    const next = STRING_MODEL.step(state, input);
     state = next.state;
     if (answer === undefined) return true;
     return answer.output === next.output && calls.slice(0, n).every(({ sent }) => sent < answer.at);
@@ -83,18 +87,18 @@ test('the linearizability search agrees with a brute-force check of every permut
   const random = new SimRandom('orders');
   const verdicts = { legal: 0, illegal: 0, undecided: 0 };
   for (let round = 0; round < 400; round += 1) {
-    let state = STRINGS.initial;
+    let state = STRING_MODEL.initial;
     // The replies come from a sequential run, but the times may contradict that order.
     const history = Array.from({ length: 5 }, (_, n): Call<Transaction> => {
-      const choices = strictMix(['a', 'b'], `v${n}`, round);
+      const choices = strictLevelMix(['a', 'b'], `v${n}`, round);
       const input = choices[random.below(choices.length)] as Transaction;
-      const next = STRINGS.step(state, input);
+      const next = STRING_MODEL.step(state, input);
       state = next.state;
       const sent = random.fraction();
       if (random.below(5) === 0) return { input, sent };
       return { input, sent, answer: { at: sent + random.fraction() / 2, output: next.output } };
     });
-    const { verdict } = findOrder(STRINGS, history);
+    const { verdict } = findOrder(STRING_MODEL, history);
     assert.equal(verdict, permutations(history).some(isLinearization) ? 'legal' : 'illegal', JSON.stringify(history));
     verdicts[verdict] += 1;
   }

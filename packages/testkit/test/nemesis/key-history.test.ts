@@ -21,49 +21,49 @@ describe('the final value of a key', () => {
     const c = history.sent(next(), 'c', true);
     history.acknowledged(c, next());
     history.acknowledged(b, next());
-    assert.equal(history.atEnd('b'), undefined);
-    assert.equal(history.atEnd('c'), undefined);
-    assert.equal(history.atEnd('a')?.fault, 'lost');
-    assert.equal(history.atEnd(null)?.fault, 'lost');
+    assert.equal(history.checkFinalValue('b'), undefined);
+    assert.equal(history.checkFinalValue('c'), undefined);
+    assert.equal(history.checkFinalValue('a')?.fault, 'lost');
+    assert.equal(history.checkFinalValue(null)?.fault, 'lost');
   });
 
   test('may come from a write with an unknown outcome, even one sent before a later write', () => {
     const history = new KeyHistory('k');
     history.unknown(history.sent(next(), 'u', true));
     put(history, 'a');
-    assert.equal(history.atEnd('u'), undefined);
-    assert.equal(history.atEnd('a'), undefined);
+    assert.equal(history.checkFinalValue('u'), undefined);
+    assert.equal(history.checkFinalValue('a'), undefined);
   });
 
   test('must not come from a rejected write, or be a value that was never written', () => {
     const history = new KeyHistory('k');
     history.rejected(history.sent(next(), 'r', true));
-    assert.equal(history.atEnd('r')?.fault, 'forged');
-    assert.equal(history.atEnd('x')?.fault, 'forged');
-    assert.equal(history.atEnd(null), undefined);
+    assert.equal(history.checkFinalValue('r')?.fault, 'forged');
+    assert.equal(history.checkFinalValue('x')?.fault, 'forged');
+    assert.equal(history.checkFinalValue(null), undefined);
   });
 
   test('must not be a deleted value, and may be absent only if a delete can have come last', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     put(history, null);
-    assert.equal(history.atEnd(null), undefined);
-    assert.equal(history.atEnd('a')?.fault, 'risen');
-    assert.equal(history.shown('a', history.mark(true))?.fault, 'risen');
+    assert.equal(history.checkFinalValue(null), undefined);
+    assert.equal(history.checkFinalValue('a')?.fault, 'risen');
+    assert.equal(history.checkRead('a', history.mark(true))?.fault, 'risen');
     put(history, 'b');
-    assert.equal(history.atEnd(null)?.fault, 'lost');
+    assert.equal(history.checkFinalValue(null)?.fault, 'lost');
     history.rejected(history.sent(next(), null, true));
-    assert.equal(history.atEnd(null)?.fault, 'lost');
+    assert.equal(history.checkFinalValue(null)?.fault, 'lost');
     history.unknown(history.sent(next(), null, true));
-    assert.equal(history.atEnd(null), undefined);
+    assert.equal(history.checkFinalValue(null), undefined);
   });
 
   test('must not be older than an unacknowledged write that a strict read returned', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     history.unknown(history.sent(next(), 'u', true));
-    assert.equal(history.shown('u', history.mark(true)), undefined);
-    assert.equal(history.atEnd('a')?.fault, 'lost');
+    assert.equal(history.checkRead('u', history.mark(true)), undefined);
+    assert.equal(history.checkFinalValue('a')?.fault, 'lost');
   });
 });
 
@@ -73,26 +73,26 @@ describe('a read', () => {
     put(history, 'a');
     const early = history.mark(true);
     put(history, 'b');
-    assert.equal(history.shown('a', early), undefined);
-    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
-    assert.equal(history.shown(null, history.mark(true))?.fault, 'stale');
-    assert.equal(history.shown('x', history.mark(true))?.fault, 'forged');
+    assert.equal(history.checkRead('a', early), undefined);
+    assert.equal(history.checkRead('a', history.mark(true))?.fault, 'stale');
+    assert.equal(history.checkRead(null, history.mark(true))?.fault, 'stale');
+    assert.equal(history.checkRead('x', history.mark(true))?.fault, 'forged');
   });
 
   test('must not return a value older than one that an earlier strict read returned', () => {
     const history = new KeyHistory('k');
     put(history, 'a');
     history.sent(next(), 'b', true);
-    assert.equal(history.shown('b', history.mark(true)), undefined);
-    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
+    assert.equal(history.checkRead('b', history.mark(true)), undefined);
+    assert.equal(history.checkRead('a', history.mark(true))?.fault, 'stale');
   });
 
   test('that misses a write acknowledged at level quorum is classified as `behind`, not `stale`', () => {
     const history = new KeyHistory('k');
     put(history, 'a', false);
     put(history, 'b', false);
-    assert.equal(history.shown('a', history.mark(true))?.fault, 'behind');
-    assert.equal(history.shown('a', history.mark(false))?.fault, 'behind');
+    assert.equal(history.checkRead('a', history.mark(true))?.fault, 'behind');
+    assert.equal(history.checkRead('a', history.mark(false))?.fault, 'behind');
   });
 });
 
@@ -102,28 +102,28 @@ describe('with faults that skew timestamps', () => {
     put(history, 'a');
     history.acknowledged(history.sent(next(), 'b', false), next(), true);
     put(history, 'hint', false);
-    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
-    assert.equal(history.atEnd('a')?.fault, 'lost');
-    assert.equal(history.atEnd('b')?.fault, 'reordered');
+    assert.equal(history.checkRead('a', history.mark(true))?.fault, 'stale');
+    assert.equal(history.checkFinalValue('a')?.fault, 'lost');
+    assert.equal(history.checkFinalValue('b')?.fault, 'reordered');
     put(history, null);
-    assert.equal(history.atEnd('b')?.fault, 'risen');
-    assert.equal(history.atEnd('hint')?.fault, 'reordered');
+    assert.equal(history.checkFinalValue('b')?.fault, 'risen');
+    assert.equal(history.checkFinalValue('hint')?.fault, 'reordered');
   });
 
   test("a key's only hinted write must survive, even after a delete that found nothing", () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     history.foundNothing(history.sent(next(), null, true), next());
-    assert.equal(history.atEnd('hint'), undefined);
-    assert.equal(history.atEnd(null)?.fault, 'lost');
+    assert.equal(history.checkFinalValue('hint'), undefined);
+    assert.equal(history.checkFinalValue(null)?.fault, 'lost');
   });
 
   test('a hinted write that a leader has deleted must not reappear', () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     put(history, null);
-    assert.equal(history.atEnd(null), undefined);
-    assert.equal(history.atEnd('hint')?.fault, 'risen');
+    assert.equal(history.checkFinalValue(null), undefined);
+    assert.equal(history.checkFinalValue('hint')?.fault, 'risen');
   });
 });
 
@@ -134,7 +134,7 @@ describe('a counter', () => {
     counter.sent();
     counter.sent();
     counter.rejected();
-    const faults = [0, 1, 2, 3, Number.NaN].map((found) => counter.atEnd(found)?.fault);
+    const faults = [0, 1, 2, 3, Number.NaN].map((found) => counter.checkFinalValue(found)?.fault);
     assert.deepEqual(faults, ['lost', undefined, undefined, 'countedTwice', 'forged']);
   });
 
@@ -156,13 +156,13 @@ describe('a key that is written with causal contexts', () => {
     const b = history.sent(next(), 'b', true, none);
     history.acknowledged(a, next());
     history.acknowledged(b, next());
-    assert.deepEqual(history.versionsAtEnd(['a', 'b']), []);
-    assert.match(history.versionsAtEnd(['b'])[0]?.text ?? '', /^a was acknowledged/);
+    assert.deepEqual(history.checkFinalSiblings(['a', 'b']), []);
+    assert.match(history.checkFinalSiblings(['b'])[0]?.text ?? '', /^a was acknowledged/);
     const basis = { values: ['a'] };
     const c = history.sent(next(), 'c', true, basis);
-    assert.deepEqual(history.versionsAtEnd(['b']), [], 'c may be there, had seen a, and nobody knows of it');
+    assert.deepEqual(history.checkFinalSiblings(['b']), [], 'c may be there, had seen a, and nobody knows of it');
     history.rejected(c);
-    assert.equal(history.versionsAtEnd(['b']).length, 1, 'a write that was rejected replaces nothing');
-    assert.equal(history.versionsAtEnd(['a', 'b', 'c'])[0]?.fault, 'forged');
+    assert.equal(history.checkFinalSiblings(['b']).length, 1, 'a write that was rejected replaces nothing');
+    assert.equal(history.checkFinalSiblings(['a', 'b', 'c'])[0]?.fault, 'forged');
   });
 });

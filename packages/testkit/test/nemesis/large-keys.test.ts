@@ -2,24 +2,28 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Reply } from '../../src/clients/reply-reader.ts';
-import type { Answer, NemesisClient } from '../../src/nemesis/client.ts';
+import type { CallResult, NemesisClient } from '../../src/nemesis/client.ts';
 import { LargeKeys } from '../../src/nemesis/large-keys.ts';
 
 const SIZE = 400;
 const LIST = [3202, 'marker', 'marker'];
 const UNION = ['7', 600, ['7', '14', '7'], 0];
 
-const answered = (reply: Reply): Answer => ({ kind: 'answered', reply });
+const answered = (reply: Reply): CallResult => ({ kind: 'answered', reply });
 
-function clientWith(...answers: Answer[]): Pick<NemesisClient, 'ask' | 'askAll'> {
-  const next = async (): Promise<Answer> => answers.shift() ?? assert.fail('no answer is left');
+function clientWith(...answers: CallResult[]): Pick<NemesisClient, 'ask' | 'askAll'> {
+  const next = async (): Promise<CallResult> => answers.shift() ?? assert.fail('no answer is left');
   return { ask: next, askAll: next };
 }
 
 for (const [title, reply, violations] of [
   ['a read before the first ZUNIONSTORE is accepted', [null, 0, [null, null, null], 0, ...LIST], 0],
   ['a read that sees a complete ZUNIONSTORE transaction is accepted', [...UNION, ...LIST], 0],
-  ['a read that sees a ZUNIONSTORE without the rest of its transaction is a violation', ['6', ...UNION.slice(1), ...LIST], 1],
+  [
+    'a read that sees a ZUNIONSTORE without the rest of its transaction is a violation',
+    ['6', ...UNION.slice(1), ...LIST],
+    1,
+  ],
   ['a read that sees a ZUNIONSTORE without its EXPIRE is a violation', [...UNION.slice(0, 3), 1, ...LIST], 1],
   ['a read that sees a list half-modified by a script is a violation', [...UNION, 3201, 'marker', 'm3199'], 1],
 ] satisfies [string, Reply, number][]) {
@@ -34,7 +38,7 @@ for (const [answer, allowed] of [
   [answered([800, 1]), [1]],
   [{ kind: 'rejected', code: 'UNAVAILABLE' }, [0]],
   [{ kind: 'unknown', code: 'UNKNOWN' }, [0, 1]],
-] satisfies [Answer, number[]][]) {
+] satisfies [CallResult, number[]][]) {
   test(`the checker allows ${allowed.join(' or ')} runs of a script whose outcome is ${answer.kind}`, async () => {
     const accepted: number[] = [];
     for (const runs of [0, 1, 2]) {

@@ -5,13 +5,13 @@ import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { freePorts } from '../../src/processes/free-ports.ts';
 import { until } from '../../src/until.ts';
-import { Proxy, Wire } from '../../src/nemesis/faults/proxy.ts';
+import { Proxy, LinkDirection } from '../../src/nemesis/faults/proxy.ts';
 
 const LIMIT_MS = 30_000;
 
 test('a blocked direction delays data and the close until it is restored, while the other works', async (t) => {
   const [own = 0, target = 0] = await freePorts(2);
-  const [forth, back] = [new Wire(), new Wire()];
+  const [forth, back] = [new LinkDirection(), new LinkDirection()];
   const proxy = new Proxy({ own, target }, forth, back);
   const server = createServer().listen(target, '127.0.0.1');
   t.after(() => {
@@ -27,11 +27,11 @@ test('a blocked direction delays data and the close until it is restored, while 
 
   forth.delayMs = Infinity;
   near.write('one ');
-  await until('the proxy has the bytes', LIMIT_MS, () => forth.hindered > 0 || undefined);
+  await until('the proxy has the bytes', LIMIT_MS, () => forth.delayedChunks > 0 || undefined);
   near.end('two');
   far.write('back');
   assert.equal(String(await once(near, 'data')), 'back');
-  assert.deepEqual([arrived, far.readableEnded, back.hindered], ['', false, 0]);
+  assert.deepEqual([arrived, far.readableEnded, back.delayedChunks], ['', false, 0]);
 
   forth.delayMs = 0;
   await once(far, 'end');

@@ -8,15 +8,15 @@ import type { CallClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
-import { enrol, type Expected } from '@torc/node/membership/enrol';
+import { enrol, type EnrolOptions } from '@torc/node/membership/enrol';
 import { compose } from '@torc/node/compose';
-import { hasMet } from '@torc/node/admin/readiness';
+import { isInSyncWith } from '@torc/node/admin/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { CommandDriver } from '@torc/client/driver/command-driver';
 import { bucketNamed } from '../embedded/buckets.ts';
-import { channelTo, EmbeddedNode } from '../embedded/embedded-node.ts';
-import { type Listening, listeningOn, type ListenOptions, portOf } from '../embedded/listening.ts';
+import { createEmbeddedChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
+import { type Listening, loopbackAddressOf, type ListenOptions, portOf } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
@@ -30,7 +30,7 @@ export interface ClusterNodeParts {
   readonly directory: string;
   /** Acquires the node's disk, each time the node starts. The node calls the returned `release` when it stops. */
   readonly takeDisk: () => Promise<{ readonly disk: Disk; readonly release: () => void }>;
-  readonly expected: Omit<Expected, 'node'>;
+  readonly expected: Omit<EnrolOptions, 'node'>;
   readonly buckets: readonly Bucket[];
   readonly clock: CallClock;
   readonly storeOptions: StoreOptions;
@@ -66,7 +66,7 @@ export class ClusterNode {
   /** Returns the store for the named bucket on this node. */
   bucket(name: string): Store {
     const { buckets, clock, storeOptions } = this.#parts;
-    const channel = channelTo(bucketNamed(buckets, name).db, () => this.#now().embedded);
+    const channel = createEmbeddedChannel(bucketNamed(buckets, name).db, () => this.#requireRunning().embedded);
     return new Store(new CommandDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
   }
 
@@ -77,30 +77,34 @@ export class ClusterNode {
   async listen(options: ListenOptions = {}): Promise<Listening> {
     const { directory, name, ports } = this.#parts;
     const wanted = ports.get(name) ?? portOf(options);
-    const port = await this.#now().embedded.listen({ port: wanted, directory, portOf: (member) => ports.get(member) });
+    const port = await this.#requireRunning().embedded.listen({
+      port: wanted,
+      directory,
+      portOf: (member) => ports.get(member),
+    });
     ports.set(name, port);
-    return listeningOn(port);
+    return loopbackAddressOf(port);
   }
 
   /** Restarts a stopped or killed node from its disk. Use `Cluster.settled` to wait until it is ready to serve. */
   start(): Promise<void> {
-    return this.#inTurn(() => this.#start());
+    return this.#runSerially(() => this.#start());
   }
 
   /** Stops the node gracefully, after pending calls have finished and all accepted writes are on disk. */
   stop(): Promise<void> {
-    return this.#inTurn(() => this.#end('stopped'));
+    return this.#runSerially(() => this.#end('stopped'));
   }
 
   /** Stops the node abruptly, like `kill -9`. Only data that was already written to its disk survives. */
   kill(): Promise<void> {
-    return this.#inTurn(() => this.#end('killed'));
+    return this.#runSerially(() => this.#end('killed'));
   }
 
   /** Whether this node is ready to serve and in contact with all of the given nodes. @internal */
   hasMet(others: readonly string[]): boolean {
     const member = this.#running?.embedded.node.member;
-    return member !== undefined && hasMet(member, others);
+    return member !== undefined && isInSyncWith(member, others);
   }
 
   async #start(): Promise<void> {
@@ -144,20 +148,20 @@ export class ClusterNode {
       await embedded.close();
       await runtime.close();
     } else {
-      this.#parts.network.vanish(this.name);
-      embedded.cut(new TorcError('closed', `node ${this.name} was killed`));
+      this.#parts.network.killNode(this.name);
+      embedded.abort(new TorcError('closed', `node ${this.name} was killed`));
       await runtime.kill();
     }
     release();
   }
 
-  #now(): Running {
+  #requireRunning(): Running {
     if (this.#running !== undefined) return this.#running;
     throw new TorcError('closed', `node ${this.name} is ${this.#state}`);
   }
 
   /** Serializes start, stop and kill, so that a stop cannot overtake a start in progress. */
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #runSerially(work: () => Promise<void>): Promise<void> {
     const turn = this.#turn.then(work);
     this.#turn = turn.catch(() => undefined);
     return turn;

@@ -9,8 +9,8 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
-import type { Expected } from '@torc/node/membership/enrol';
-import { firstLayouts, pinConflict } from '@torc/node/membership/first-layouts';
+import type { EnrolOptions } from '@torc/node/membership/enrol';
+import { firstLayouts, layoutPinConflict } from '@torc/node/membership/first-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { sleep } from '@torc/node/time/sleep';
@@ -77,7 +77,7 @@ export class Cluster {
   readonly #clock: SystemClock;
   /** The pairs of nodes that `cut` has disconnected. */
   #cuts: (readonly [string, string])[] = [];
-  #startTook: ClusterStart = { plannedMs: 0, openedMs: 0, metMs: 0 };
+  #startupTimes: ClusterStart = { plannedMs: 0, openedMs: 0, metMs: 0 };
 
   private constructor(nodes: readonly ClusterNode[], network: MemoryNetwork, clock: SystemClock) {
     this.nodes = nodes;
@@ -118,7 +118,7 @@ export class Cluster {
       await Promise.all(nodes.map((node) => node.start()));
       const openedMs = clock.monotonicMs();
       await cluster.settled();
-      cluster.#startTook = {
+      cluster.#startupTimes = {
         plannedMs: plannedMs - beganMs,
         openedMs: openedMs - plannedMs,
         metMs: clock.monotonicMs() - openedMs,
@@ -132,7 +132,7 @@ export class Cluster {
 
   /** How long the cluster took to start. */
   get startTook(): ClusterStart {
-    return this.#startTook;
+    return this.#startupTimes;
   }
 
   /** The store for the bucket `default` on the first node that is up. */
@@ -164,7 +164,7 @@ export class Cluster {
     for (const { name } of side) {
       for (const other of otherSide) {
         if (other.name === name) continue;
-        this.#network.cut(name, other.name);
+        this.#network.partition(name, other.name);
         this.#cuts.push([name, other.name]);
       }
     }
@@ -174,7 +174,7 @@ export class Cluster {
   mend(): void {
     const cuts = this.#cuts;
     this.#cuts = [];
-    for (const [one, other] of cuts) this.#network.mend(one, other);
+    for (const [one, other] of cuts) this.#network.heal(one, other);
   }
 
   /** Waits until all running nodes are connected to each other and ready. Rejects with `timed-out` after 30 s. */
@@ -209,14 +209,14 @@ function expectedOf(
   options: ClusterOptions,
   names: readonly string[],
   buckets: readonly Bucket[],
-): Omit<Expected, 'node'> {
+): Omit<EnrolOptions, 'node'> {
   const { directory, dcs = ['dc1'] } = options;
   if (dcs.length === 0) throw new TorcError('invalid', 'the option dcs must list at least one data centre');
   for (const option of ['sharded', 'unsharded'] as const) {
     if (options[option]?.some((db) => !buckets.some((bucket) => bucket.db === db)) === true)
       throw new TorcError('invalid', `the option ${option} must list database numbers from 0 to 15`);
   }
-  const conflict = pinConflict(options);
+  const conflict = layoutPinConflict(options);
   if (conflict !== undefined) throw new TorcError('invalid', conflict);
   const members = names.map((id, at) => {
     const dc = dcs[at % dcs.length] as string;
@@ -232,7 +232,7 @@ function expectedOf(
 }
 
 /** A node whose subdirectory was deleted must rejoin with the cluster's layouts, which the options may not describe. */
-function storedTopologyIn(directory: string, names: readonly string[]): Expected['first'] {
+function storedTopologyIn(directory: string, names: readonly string[]): EnrolOptions['first'] {
   for (const folder of names.map((name) => join(directory, name)).filter(existsSync)) {
     try {
       const topology = readTopology(new FsDisk(folder));
@@ -253,6 +253,6 @@ function diskOf(directory: string | undefined, name: string): ClusterNodeParts['
   const folder = join(directory, name);
   return async () => {
     const lock = await DirectoryLock.acquire(folder);
-    return { disk: new FsDisk(folder, lock.tenure.require), release: () => lock.release() };
+    return { disk: new FsDisk(folder, lock.lockGuard.require), release: () => lock.release() };
   };
 }

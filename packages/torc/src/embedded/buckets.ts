@@ -1,6 +1,6 @@
 /** Applies the application's bucket options to the default buckets, and looks buckets up by name. */
 import { TorcError } from '@torc/client/api/errors';
-import { bucketsWith, type Bucket } from '@torc/node/bucket';
+import { bucketsWithDefaults, type Bucket } from '@torc/node/bucket';
 
 export interface BucketOptions {
   /** The name for `bucket(name)`: 1 to 64 printable characters. */
@@ -16,7 +16,7 @@ export interface BucketOptions {
  * same database number.
  */
 export function bucketsOf(given: readonly BucketOptions[]): readonly Bucket[] {
-  const buckets = bucketsWith(given);
+  const buckets = bucketsWithDefaults(given);
   if (typeof buckets === 'string') throw new TorcError('invalid', buckets);
   return buckets;
 }

@@ -1,9 +1,9 @@
 /** Runs library calls on an in-process node (standalone or a ring member), and tracks the pending ones. */
 import type { Call } from '@torc/client/api/call';
-import type { MessageSink, Topics } from '@torc/client/api/driver';
+import type { MessageSink, SubscriptionTopics } from '@torc/client/api/driver';
 import { TorcError } from '@torc/client/api/errors';
-import { errorOf, unknownOf } from '@torc/client/driver/answers';
-import type { Channel, Request } from '@torc/client/driver/channel';
+import { errorOfReply, toUnknownOutcome } from '@torc/client/driver/reply-parsers';
+import type { CommandChannel, Request } from '@torc/client/driver/channel';
 import { DecodedReply } from '@torc/commands/embedded/decoded-reply';
 import { type EmbeddedHost, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
 import { ReplyValues } from '@torc/commands/embedded/reply-values';
@@ -15,9 +15,9 @@ import type { NodeListener } from '@torc/node/node-parts';
 import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
 import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
-import { failureOf } from './failures.ts';
+import { toTorcError } from './failures.ts';
 
-type Reply = Awaited<ReturnType<Channel['ask']>>;
+type Reply = Awaited<ReturnType<CommandChannel['ask']>>;
 
 export class EmbeddedNode implements NodeListener {
   readonly node: TorcNode;
@@ -32,11 +32,11 @@ export class EmbeddedNode implements NodeListener {
    * simpler design would pass each call to `Promise.race` with one promise that settles when the node stops, but that
    * would leak memory for every call until then.
    */
-  readonly #open = new Set<(why: TorcError) => void>();
+  readonly #pendingCalls = new Set<(why: TorcError) => void>();
   readonly #workers = new ScriptThreads();
   readonly #sinks = new Set<MessageSink>();
   #onIdle: (() => void) | undefined;
-  #gone: TorcError | undefined;
+  #stopReason: TorcError | undefined;
 
   constructor(node: TorcNode, ports: NodePorts) {
     this.node = node;
@@ -46,7 +46,7 @@ export class EmbeddedNode implements NodeListener {
   }
 
   ask({ args, connectionLevel = 'quorum', wantsMet, isRaw }: Request, db: number, call: Call): Reply | Promise<Reply> {
-    if (this.#gone !== undefined) throw this.#gone;
+    if (this.#stopReason !== undefined) throw this.#stopReason;
     try {
       const commands = isRaw === true ? this.#rawCommands : this.#commands;
       const reply = commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
@@ -55,12 +55,12 @@ export class EmbeddedNode implements NodeListener {
       if (error !== undefined) throw error;
       return reply;
     } catch (error) {
-      throw failureOf(error, call);
+      throw toTorcError(error, call);
     }
   }
 
-  subscribe({ names, arePatterns }: Topics, sink: MessageSink): void {
-    if (this.#gone !== undefined) throw this.#gone;
+  subscribe({ names, arePatterns }: SubscriptionTopics, sink: MessageSink): void {
+    if (this.#stopReason !== undefined) throw this.#stopReason;
     // Copy each message, because all subscribers share its arrays, which may be views of a larger buffer.
     const end = subscribeEmbedded(this.node.broker, arePatterns ? 'pattern' : 'channel', names, (message, pattern) =>
       sink.message(copyOf(message.channel), copyOf(message.payload), pattern && copyOf(pattern)),
@@ -89,7 +89,7 @@ export class EmbeddedNode implements NodeListener {
       import('@torc/server/embedded-server'),
       import('@torc/cli/version'),
     ]);
-    if (this.#gone !== undefined) throw this.#gone;
+    if (this.#stopReason !== undefined) throw this.#stopReason;
     const { clock, scripts } = this.#host;
     const shutdown = (): void => this.#server?.stopped();
     this.#server = embeddedServer(this.node, clock, { ...options, scripts, shutdown, version: packageVersion() });
@@ -117,19 +117,19 @@ export class EmbeddedNode implements NodeListener {
   stopped(error: Error): void {
     this.#server?.stopped();
     if (this.node.member === undefined) this.#host.batches.stopped(error);
-    else this.cut(new TorcError('closed', `the node has stopped: ${error.message}`, { cause: error }));
+    else this.abort(new TorcError('closed', `the node has stopped: ${error.message}`, { cause: error }));
   }
 
   /** Fails all subscriptions, and all pending and future calls, with this error. */
-  cut(why: TorcError): void {
-    this.#gone ??= why;
+  abort(why: TorcError): void {
+    this.#stopReason ??= why;
     this.#server?.stopped();
     void this.#server?.close();
     this.node.holds.stop();
     for (const sink of this.#sinks) sink.failed(why);
-    for (const cut of this.#open) {
-      cut(why);
-      this.#ended(cut);
+    for (const abort of this.#pendingCalls) {
+      abort(why);
+      this.#ended(abort);
     }
     this.node.waits.stop();
   }
@@ -137,7 +137,7 @@ export class EmbeddedNode implements NodeListener {
   /** Waits for pending calls, then closes the node. The caller must ensure that no new calls arrive. */
   async close(): Promise<void> {
     this.node.waits.stop();
-    if (this.#open.size > 0) {
+    if (this.#pendingCalls.size > 0) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
@@ -153,28 +153,28 @@ export class EmbeddedNode implements NodeListener {
 
   #wait(coming: Promise<Reply>, call: Call): Promise<Reply> {
     return new Promise((resolve, reject) => {
-      const cut = (why: TorcError): void => reject(call.isWrite ? unknownOf(why, call) : why);
+      const abort = (why: TorcError): void => reject(call.isWrite ? toUnknownOutcome(why, call) : why);
       // Register the call as pending, so that it is rejected if the node stops. If the node has already stopped, reject
       // the call at once. That can happen when executing this very command made the node fail.
-      if (this.#gone === undefined) this.#open.add(cut);
-      else cut(this.#gone);
+      if (this.#stopReason === undefined) this.#pendingCalls.add(abort);
+      else abort(this.#stopReason);
       coming.then(
         (reply) => {
-          this.#ended(cut);
+          this.#ended(abort);
           const error = refusalOf(reply, call);
           return error === undefined ? resolve(reply) : reject(error);
         },
         (error: unknown) => {
-          this.#ended(cut);
-          reject(failureOf(error, call));
+          this.#ended(abort);
+          reject(toTorcError(error, call));
         },
       );
     });
   }
 
-  #ended(cut: (why: TorcError) => void): void {
-    this.#open.delete(cut);
-    if (this.#open.size === 0) this.#onIdle?.();
+  #ended(abort: (why: TorcError) => void): void {
+    this.#pendingCalls.delete(abort);
+    if (this.#pendingCalls.size === 0) this.#onIdle?.();
   }
 }
 
@@ -184,23 +184,23 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 
 /** Converts an error reply to a `TorcError`, and strips the RESP error code from its message. */
 function refusalOf(reply: Reply, call: Call): TorcError | undefined {
-  const error = errorOf(reply, call);
+  const error = errorOfReply(reply, call);
   if (error === undefined || error.code === 'unknown' || error.code === 'script') return error;
   const { code, message } = error;
   return new TorcError(message.startsWith('STOPPED ') ? 'closed' : code, message.replace(/^[A-Z]+ /, ''));
 }
 
 /**
- * Creates the `Channel` through which a `Store` sends its requests to database `db` of an in-process node. The callback
- * `now` returns the running node, or throws the error `closed` while the node is down.
+ * Creates the `CommandChannel` through which a `Store` sends its requests to database `db` of an in-process node. The
+ * callback `now` returns the running node, or throws the error `closed` while the node is down.
  */
-export function channelTo(
+export function createEmbeddedChannel(
   db: number,
   now: () => EmbeddedNode,
   close = (): Promise<void> => Promise.resolve(),
-): Channel {
+): CommandChannel {
   return {
-    isPlain: false,
+    isRedisOnly: false,
     ask: (request, call) => now().ask(request, db, call),
     subscribe: (topics, sink) => now().subscribe(topics, sink),
     close,

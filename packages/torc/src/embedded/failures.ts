@@ -16,7 +16,7 @@ const CODES: Readonly<Record<RefusalCode, TorcErrorCode>> = {
 };
 
 /** Converts a `Refusal` or a disk error to a `TorcError`. Errors of other types are returned unchanged. */
-export function failureOf(error: unknown, call?: Call): unknown {
+export function toTorcError(error: unknown, call?: Call): unknown {
   const options = { cause: error };
   if (error instanceof DamageError) return new TorcError('damaged', error.message, options);
   if (error instanceof DiskError) return new TorcError(error.code === 'full' ? 'full' : 'io', error.message, options);

@@ -19,6 +19,6 @@ export function portOf({ port = 0 }: ListenOptions): number {
   throw new TorcError('invalid', 'the option port must be an integer from 0 to 65535');
 }
 
-export function listeningOn(port: number): Listening {
+export function loopbackAddressOf(port: number): Listening {
   return { host: '127.0.0.1', port, url: `redis://127.0.0.1:${port}` };
 }

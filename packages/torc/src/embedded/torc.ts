@@ -7,11 +7,11 @@ import { CommandDriver } from '@torc/client/driver/command-driver';
 import { compose } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { requireLone } from '@torc/server/join/directory-check';
+import { requireStandalone } from '@torc/server/join/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
-import { channelTo, EmbeddedNode } from './embedded-node.ts';
-import { failureOf } from './failures.ts';
-import { type Listening, listeningOn, type ListenOptions, portOf } from './listening.ts';
+import { createEmbeddedChannel, EmbeddedNode } from './embedded-node.ts';
+import { toTorcError } from './failures.ts';
+import { type Listening, loopbackAddressOf, type ListenOptions, portOf } from './listening.ts';
 import { bucketNamed, bucketsOf, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
@@ -52,7 +52,7 @@ export class Torc extends Store {
   private constructor(opened: Opened, bucket: Bucket) {
     const close = (): Promise<void> => (opened.closing ??= closeAll(opened));
     super(
-      new CommandDriver(channelTo(bucket.db, () => nodeOf(opened), close)),
+      new CommandDriver(createEmbeddedChannel(bucket.db, () => nodeOf(opened), close)),
       opened.runtime.ports.clock,
       opened.options,
     );
@@ -64,9 +64,9 @@ export class Torc extends Store {
     const buckets = bucketsOf(options.buckets ?? []);
     const bucket = bucketNamed(buckets, options.bucket ?? 'default');
     try {
-      const runtime = await NodeRuntime.silent({ dataDirectory: directory, ...settingOf(options) });
+      const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settingOf(options) });
       try {
-        requireLone(runtime.ports.disk);
+        requireStandalone(runtime.ports.disk);
         const node = await compose(runtime.ports, runtime.listener, { ...runtime.options, buckets });
         const embedded = new EmbeddedNode(node, runtime.ports);
         runtime.server = embedded;
@@ -95,7 +95,7 @@ export class Torc extends Store {
    */
   bucket(name: string): Store {
     const { runtime, options, buckets } = this.#opened;
-    const driver = new CommandDriver(channelTo(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)));
+    const driver = new CommandDriver(createEmbeddedChannel(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)));
     return new Store(driver, runtime.ports.clock, options);
   }
 
@@ -106,7 +106,7 @@ export class Torc extends Store {
   async listen(options: ListenOptions = {}): Promise<Listening> {
     const { directory, runtime } = this.#opened;
     const port = portOf(options);
-    return listeningOn(await nodeOf(this.#opened).listen({ port, directory, mayAnswer: runtime.holdsDirectory }));
+    return loopbackAddressOf(await nodeOf(this.#opened).listen({ port, directory, mayReply: runtime.holdsDirectory }));
   }
 }
 
@@ -143,5 +143,5 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
 function openingFailed(error: unknown): unknown {
   const options = { cause: error };
   if (error instanceof MembershipError) return new TorcError('invalid', error.message, options);
-  return error instanceof Refusal ? new TorcError('full', error.message, options) : failureOf(error);
+  return error instanceof Refusal ? new TorcError('full', error.message, options) : toTorcError(error);
 }

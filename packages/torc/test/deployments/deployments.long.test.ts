@@ -9,13 +9,13 @@ import { basename, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { root } from '../../../../tools/root.ts';
-import { findMachineNode } from '../../../../tools/smoke/machine-node.ts';
-import { type Host, Network, noHosts } from '@torc/testkit/processes/hosts';
+import { findSystemNodeJs } from '../../../../tools/smoke/system-nodejs.ts';
+import { type Host, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { until } from '@torc/testkit/until';
 import { type Container, Image } from './image.ts';
 
 const LIMIT_MS = 60_000;
-const machine = findMachineNode();
+const machine = findSystemNodeJs();
 
 interface Compose {
   readonly services: Readonly<Record<string, ComposeService>>;
@@ -67,7 +67,7 @@ function textOf(path: string): string {
 }
 
 describe('the container image', {
-  skip: noHosts || (machine === undefined && 'there is no Node on the PATH'),
+  skip: netNamespacesUnavailable || (machine === undefined && 'there is no Node on the PATH'),
 }, () => {
   let folder = '';
   let image: Image | undefined;
@@ -91,7 +91,7 @@ describe('the container image', {
     const nodes = names.map((name) =>
       (image as Image).start(network, network.host(name), deployment.containerOf(name, fileOf)),
     );
-    await Promise.all(nodes.map((node) => node.says(/^torc joined/m)));
+    await Promise.all(nodes.map((node) => node.waitForOutput(/^torc joined/m)));
     await deployment.probe?.(network.host(names[0] ?? ''), client);
     const torc = (words: string, name: string | undefined): string =>
       `TORC_PASSWORD=sesame torc ${words} --host ${name} --user admin --tls-ca ca.crt`;

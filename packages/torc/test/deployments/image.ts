@@ -43,7 +43,7 @@ export class Image {
     // Packing the tarball replaces the Dockerfile's first stage, which runs `npm run pack`.
     const tarball = pack(join(folder, 'torc'));
     const image = new Image(folder, node);
-    await image.#holder.says(/^held$/m);
+    await image.#holder.waitForOutput(/^held$/m);
     await image.#run(`id node || useradd --non-unique --uid ${UID} node`);
     const text = readFileSync(join(root, 'packaging/docker/Dockerfile'), 'utf8').replaceAll(/\\\n\s*/g, '');
     for (const [, name = '', rest = ''] of text.slice(text.lastIndexOf('\nFROM ')).matchAll(/^([A-Z]+) (.*)$/gm)) {

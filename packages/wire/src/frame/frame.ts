@@ -60,17 +60,17 @@ export function payloadLength(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at);
 }
 
-export function kindByte(bytes: Uint8Array, at: number): number {
+export function frameKindByte(bytes: Uint8Array, at: number): number {
   return bytes[at + KIND_AT] as number;
 }
 
 /** Whether the header at `at` has a valid checksum for sequence number `number`. */
-export function isSoundHeader(bytes: Uint8Array, at: number, number: number): boolean {
+export function hasValidHeaderChecksum(bytes: Uint8Array, at: number, number: number): boolean {
   return readU32(bytes, at + CHECK_AT - 1) >>> 8 === (headerSum(bytes, at, number) & CHECK_BITS);
 }
 
 /** Whether the payload of the frame at `at` has a valid checksum. */
-export function isSoundPayload(bytes: Uint8Array, at: number, number: number): boolean {
+export function hasValidPayloadChecksum(bytes: Uint8Array, at: number, number: number): boolean {
   const from = at + HEADER_BYTES;
   const seed = headerSum(bytes, at, number);
   return readU32(bytes, at + SUM_AT) === payloadSum(bytes, from, from + payloadLength(bytes, at), seed);

@@ -11,7 +11,7 @@ import { asciiBytes, printableText, readU16 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { ConnectionKind, PeerIdentity } from '@torc/base/ports/transport';
 import { oneOf, u32, u53 } from '../peer/fields.ts';
-import { FRAME_LIMITS, isPlainName } from './limits.ts';
+import { FRAME_LIMITS, isPrintableName } from './limits.ts';
 
 export const WIRE_VERSION = 1;
 
@@ -30,8 +30,8 @@ export interface Hello {
 }
 
 /**
- * Encodes a handshake. The caller must have checked its names with `isPlainName`, and that the number of features is
- * within the limit.
+ * Encodes a handshake. The caller must have checked its names with `isPrintableName`, and that the number of features
+ * is within the limit.
  */
 export function encodeHello({ kind, identity }: Hello): Uint8Array {
   const { clusterId, node, boot, formatNumber, features } = identity;
@@ -74,17 +74,17 @@ export function decodeHello(bytes: Uint8Array, start: number, end: number): Hell
   return { kind, identity: { clusterId, node, boot, formatNumber, features } };
 }
 
-function writeName(writer: ByteWriter, name: string, mostBytes: number): void {
-  assert(isPlainName(name, mostBytes), 'a handshake name is empty, too long or has invalid characters');
+function writeName(writer: ByteWriter, name: string, maxBytes: number): void {
+  assert(isPrintableName(name, maxBytes), 'a handshake name is empty, too long or has invalid characters');
   writer.u8(name.length);
   writer.raw(asciiBytes(name));
 }
 
-function readName(reader: ByteReader, mostBytes: number): string {
+function readName(reader: ByteReader, maxBytes: number): string {
   const length = reader.u8();
-  if (length > mostBytes) throw reader.error(`a name of ${length} bytes in the peer handshake is too long`);
+  if (length > maxBytes) throw reader.error(`a name of ${length} bytes in the peer handshake is too long`);
   const name = printableText(reader.raw(length));
-  if (!isPlainName(name, mostBytes) || name.length !== length)
+  if (!isPrintableName(name, maxBytes) || name.length !== length)
     throw reader.error('a name in the peer handshake is empty or has invalid characters');
   return name;
 }

@@ -8,7 +8,7 @@ export const FRAME_LIMITS = {
   featureBytes: 32,
 } as const;
 
-/** Whether the text is 1 to `mostBytes` printable ASCII characters without spaces. */
-export function isPlainName(text: string, mostBytes: number): boolean {
-  return text.length <= mostBytes && /^[!-~]+$/.test(text);
+/** Whether the text is 1 to `maxBytes` printable ASCII characters without spaces. */
+export function isPrintableName(text: string, maxBytes: number): boolean {
+  return text.length <= maxBytes && /^[!-~]+$/.test(text);
 }

@@ -10,8 +10,8 @@ import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { Field } from './fields.ts';
-import { envelope, LAYOUTS } from './layouts.ts';
-import { within } from './limits.ts';
+import { opaqueBodyField, LAYOUTS } from './layouts.ts';
+import { requireWithinLimit } from './limits.ts';
 import type { PeerMessage } from './messages.ts';
 
 const VERSION = 1;
@@ -19,7 +19,7 @@ const VERSION = 1;
 const HEAD_BYTES = 10;
 
 /** Offset of the body in a replication message (kind `lead`). The body follows the message header and a u32 length. */
-export const LEAD_BODY_AT: number = HEAD_BYTES + 4;
+export const REPLICATION_BODY_OFFSET: number = HEAD_BYTES + 4;
 
 /** Maps the number of a message kind to its name and layout. */
 const KINDS = new Map(
@@ -32,7 +32,7 @@ function bodyOf(kind: PeerMessage['kind']): Field<object> {
 
 /** The exact size of the encoded message. Limits are not checked. */
 export function messageBytes(message: PeerMessage): number {
-  if (message.kind === 'lead' || message.kind === 'run') return LEAD_BODY_AT + message.body.length;
+  if (message.kind === 'lead' || message.kind === 'run') return REPLICATION_BODY_OFFSET + message.body.length;
   return HEAD_BYTES + bodyOf(message.kind).bytes(message);
 }
 
@@ -42,7 +42,7 @@ export function messageBytes(message: PeerMessage): number {
  */
 export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: number): number {
   const { kind, stamp } = message;
-  const length = within('messageBytes', messageBytes(message));
+  const length = requireWithinLimit('messageBytes', messageBytes(message));
   assert(at >= 0 && length <= into.length - at, 'the buffer is too small for the message');
   assert(Number.isSafeInteger(stamp) && stamp >= 0, 'the stamp of a message is out of range');
   const writer = new ByteWriter(into, at);
@@ -62,7 +62,7 @@ export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: nu
  */
 export function decodeMessage(bytes: Uint8Array, start: number, end: number): PeerMessage {
   assert(start >= 0 && start <= end && end <= bytes.length, 'the message range is outside its buffer');
-  within('messageBytes', end - start);
+  requireWithinLimit('messageBytes', end - start);
   const reader = new ByteReader('peer message', bytes, start, end);
   const version = reader.u8();
   if (version !== VERSION) {
@@ -76,7 +76,9 @@ export function decodeMessage(bytes: Uint8Array, start: number, end: number): Pe
   // Replication messages are built without an object spread. A spread calls into the V8 runtime, which takes longer
   // than all other work in decoding a small message.
   const message =
-    body === envelope ? { kind, stamp, body: envelope.read(reader).body } : { kind, stamp, ...body.read(reader) };
+    body === opaqueBodyField
+      ? { kind, stamp, body: opaqueBodyField.read(reader).body }
+      : { kind, stamp, ...body.read(reader) };
   reader.finish();
   return message as PeerMessage;
 }

@@ -2,7 +2,7 @@
 import type { Reply, Request } from './envelope.ts';
 
 /** Sent only to nodes that advertise the protocol feature `databases`. */
-export interface AskDatabases extends Request {
+export interface DatabaseStatsRequest extends Request {
   readonly kind: 'ask-databases';
 }
 
@@ -17,7 +17,7 @@ export interface StoredDatabase {
   readonly bytes: number;
 }
 
-export interface Databases extends Reply {
+export interface DatabaseStatsReply extends Reply {
   readonly kind: 'databases';
   /** The epoch of the topology by which the sender routes and runs commands: u53. */
   readonly epoch: number;
@@ -31,24 +31,24 @@ export interface Databases extends Reply {
 }
 
 /** Sends the sender's record of database uses for the receiver to merge. It needs the protocol feature `uses`. */
-export interface MergeUses extends Request {
+export interface MergeUsageRequest extends Request {
   readonly kind: 'merge-uses';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the record was merged and is durable. */
-export interface UsesMerged extends Reply {
+export interface MergeUsageReply extends Reply {
   readonly kind: 'uses-merged';
   /** The record after the merge. Present only if it differs from the one in the request. */
   readonly document?: Uint8Array;
 }
 
-export const SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
+export const LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
 
 /** Sent only to nodes that advertise the protocol feature `layout-changes`. */
-export interface PrepareSwitch extends Request {
+export interface LayoutSwitchRequest extends Request {
   readonly kind: 'prepare-switch';
-  readonly step: (typeof SWITCH_STEPS)[number];
+  readonly step: (typeof LAYOUT_SWITCH_STEPS)[number];
   /** The epoch of the topology that the receiver must use: u53. For `check`, a later one will do. */
   readonly epoch: number;
   readonly db: number;
@@ -56,7 +56,7 @@ export interface PrepareSwitch extends Request {
   readonly to: string;
 }
 
-export interface SwitchPrepared extends Reply {
+export interface LayoutSwitchReply extends Reply {
   readonly kind: 'switch-prepared';
   /** The reason why the sender has not completed the step, or an empty text. */
   readonly obstacle: string;

@@ -8,7 +8,7 @@ import { assert } from '@torc/base/assert';
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { PEER_LIMITS, type PeerLimit, within } from './limits.ts';
+import { PEER_LIMITS, type PeerLimit, requireWithinLimit } from './limits.ts';
 
 export interface Field<T> {
   /** Returns the exact number of bytes that `write` produces. */
@@ -34,16 +34,16 @@ export const u16: Field<number> = unsigned('u16', 2);
 export const u32: Field<number> = unsigned('u32', 4);
 export const u53: Field<number> = unsigned('u53', 8);
 
-export function limited(count: Field<number>, limit: PeerLimit): Field<number> {
+export function limitedCount(count: Field<number>, limit: PeerLimit): Field<number> {
   return {
     bytes: count.bytes,
-    write: (writer, value) => count.write(writer, within(limit, value)),
-    read: (reader) => within(limit, count.read(reader)),
+    write: (writer, value) => count.write(writer, requireWithinLimit(limit, value)),
+    read: (reader) => requireWithinLimit(limit, count.read(reader)),
   };
 }
 
 /** Wraps a field with a condition that is checked on both writing and reading. */
-export function checked<T>(field: Field<T>, holds: (value: T) => boolean, problem: string): Field<T> {
+export function validatedField<T>(field: Field<T>, holds: (value: T) => boolean, problem: string): Field<T> {
   return {
     bytes: field.bytes,
     write(writer, value) {
@@ -77,10 +77,10 @@ export function blob(limit: PeerLimit): Field<Uint8Array> {
   return {
     bytes: (value) => 4 + value.length,
     write(writer, value) {
-      writer.u32(within(limit, value.length));
+      writer.u32(requireWithinLimit(limit, value.length));
       writer.raw(value);
     },
-    read: (reader) => reader.raw(within(limit, reader.u32())),
+    read: (reader) => reader.raw(requireWithinLimit(limit, reader.u32())),
   };
 }
 
@@ -96,7 +96,7 @@ function printable(length: Field<number>, limit: PeerLimit): Field<string> {
       writer.raw(bytes);
     },
     read(reader) {
-      const bytes = reader.raw(within(limit, length.read(reader)));
+      const bytes = reader.raw(requireWithinLimit(limit, length.read(reader)));
       if (bytes.some((byte) => byte < 0x20 || byte > 0x7e))
         throw reader.error('a text field of a peer message is not printable ASCII');
       return printableText(bytes);
@@ -110,7 +110,7 @@ export const text: Field<string> = printable(u16, 'textBytes');
  * The codec of a short ASCII identifier for programs to interpret. An invalid one is an error, whereas the `text` codec
  * would truncate or alter it.
  */
-export const code: Field<string> = checked(
+export const code: Field<string> = validatedField(
   printable(u8, 'codeBytes'),
   (value) => value.length <= PEER_LIMITS.codeBytes && /^[ -~]+$/.test(value),
   'in a peer message, a code is empty, too long or not printable ASCII',
@@ -133,10 +133,10 @@ export function list<T>(item: Field<T>, limit: PeerLimit): Field<readonly T[]> {
   return {
     bytes: (items) => items.reduce((sum, one) => sum + item.bytes(one), 2),
     write(writer, items) {
-      writer.u16(within(limit, items.length));
+      writer.u16(requireWithinLimit(limit, items.length));
       for (const one of items) item.write(writer, one);
     },
-    read: (reader) => Array.from({ length: within(limit, reader.u16()) }, () => item.read(reader)),
+    read: (reader) => Array.from({ length: requireWithinLimit(limit, reader.u16()) }, () => item.read(reader)),
   };
 }
 

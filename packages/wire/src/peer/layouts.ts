@@ -1,12 +1,12 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
-import { type StoredDatabase, SWITCH_STEPS } from './database-messages.ts';
+import { type StoredDatabase, LAYOUT_SWITCH_STEPS } from './database-messages.ts';
 import {
   blob,
-  checked,
+  validatedField,
   code,
   type Field,
   flag,
-  limited,
+  limitedCount,
   list,
   oneOf,
   optional,
@@ -16,19 +16,19 @@ import {
   u32,
   u53,
 } from './fields.ts';
-import type { Load, Steer } from './load-messages.ts';
+import type { LoadReply, AssignLeadersMessage } from './load-messages.ts';
 import {
   PEER_REFUSAL_CODES,
   type PeerMessage,
   type PositionRange,
-  type ReplicaName,
-  type StartName,
+  type ReplicaReference,
+  type BootIdentity,
 } from './messages.ts';
-import { type ReachedPlacement, ROOMS, type ServedPartition } from './move-messages.ts';
+import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type ServedPartition } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
 import { SCRIPT_ACTIONS } from './script-messages.ts';
 import type { RefusedWait, WaitRequest } from './wait-messages.ts';
-import type { KeysDigested, RangesDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
+import type { KeyDigestsReply, RangeDigestsReply, MerkleNodesReply, MerkleTreeScope } from './merkle-messages.ts';
 
 type Kind = PeerMessage['kind'];
 type Body<K extends Kind> = Omit<Extract<PeerMessage, { kind: K }>, 'kind' | 'stamp'>;
@@ -37,17 +37,17 @@ const request = { id: u32, remainingMs: u32 };
 const reply = { id: u32 };
 const key = blob('keyBytes');
 const document = blob('documentBytes');
-const start = { boot: u53, life: u32 };
-const otherStart = optional(struct<StartName>(start));
+const start = { boot: u53, bootId: u32 };
+const otherStart = optional(struct<BootIdentity>(start));
 const change = oneOf(['rebuilding', 'filled'] as const, 'replica change');
-const replicas = list(struct<ReplicaName>({ placementClass: code, partition: u16, placement: u32 }), 'replicas');
-const limit = limited(u16, 'pageEntries');
-const ranges = checked(
+const replicas = list(struct<ReplicaReference>({ placementClass: code, partition: u16, placement: u32 }), 'replicas');
+const limit = limitedCount(u16, 'pageEntries');
+const ranges = validatedField(
   list(struct<PositionRange>({ from: u32, to: u32 }), 'pageEntries'),
   (all) => all.length > 0 && all.every(({ from, to }, at) => from <= to && from > (all[at - 1]?.to ?? -1)),
   'invalid peer message: the list of hash ranges is empty or out of order',
 );
-const term = struct<TreeSubject['term']>({ placement: u53, count: u53, node: u53 });
+const term = struct<MerkleTreeScope['term']>({ placement: u53, count: u53, node: u53 });
 const subject = {
   partition: u32,
   term,
@@ -59,13 +59,13 @@ const subject = {
 };
 const stored = list(struct<StoredDatabase>({ db: u16, keys: u53, pages: u53, bytes: u53 }), 'pageEntries');
 const nodeNumbers = list(u32, 'openedNodes');
-const treeNodes = list(struct<TreeNodes['nodes'][0]>({ node: u32, low: u32, high: u32 }), 'pageEntries');
+const treeNodes = list(struct<MerkleNodesReply['nodes'][0]>({ node: u32, low: u32, high: u32 }), 'pageEntries');
 const digests = list(
-  struct<KeysDigested['digests'][0]>({ key: blob('engineKeyBytes'), low: u32, high: u32 }),
+  struct<KeyDigestsReply['digests'][0]>({ key: blob('engineKeyBytes'), low: u32, high: u32 }),
   'pageEntries',
 );
 const bounds = list(blob('engineKeyBytes'), 'pageEntries');
-const rangeDigests = list(struct<RangesDigested['digests'][0]>({ low: u32, high: u32 }), 'pageEntries');
+const rangeDigests = list(struct<RangeDigestsReply['digests'][0]>({ low: u32, high: u32 }), 'pageEntries');
 const served = list(
   struct<ServedPartition>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
   'replicas',
@@ -84,10 +84,10 @@ const load = {
   lagging: u32,
   refusesSteering: flag,
   canAutoscale: flag,
-  partitions: list(struct<Load['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
+  partitions: list(struct<LoadReply['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
 };
-const steered = list(struct<Steer['leaders'][0]>({ partition: u32, node: u32 }), 'replicas');
-const reached = list(struct<ReachedPlacement>({ partition: u32, placement: u32 }), 'replicas');
+const steered = list(struct<AssignLeadersMessage['leaders'][0]>({ partition: u32, node: u32 }), 'replicas');
+const reached = list(struct<ReplicaPlacementVersion>({ partition: u32, placement: u32 }), 'replicas');
 
 /**
  * Returns a hand-written codec for the `refused` message. In this message, the `text` field lies between the optional
@@ -117,7 +117,7 @@ const payload = blob('messageBytes');
  * The codec for messages whose only field is an opaque byte array. These messages carry every replicated write and
  * every forwarded command, so the codec is written by hand, which is faster than the generic `struct` codec.
  */
-export const envelope: Field<Body<'lead'>> = {
+export const opaqueBodyField: Field<Body<'lead'>> = {
   bytes: ({ body }) => payload.bytes(body),
   write: (writer, { body }) => payload.write(writer, body),
   read: (reader) => ({ body: payload.read(reader) }),
@@ -136,15 +136,18 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   greeted: [15, struct({ ...reply, epoch: u53, knows: otherStart })],
   'change-replicas': [16, struct({ ...request, change, replicas })],
   'replicas-changed': [17, struct({ ...reply, document })],
-  lead: [18, envelope],
-  run: [19, envelope],
-  'list-keys': [20, struct({ ...request, bucket: u16, fromCopy: flag, place: u32, limit, ranges })],
-  'list-typed-keys': [150, struct({ ...request, bucket: u16, fromCopy: flag, place: u32, limit, ranges, type: u16 })],
+  lead: [18, opaqueBodyField],
+  run: [19, opaqueBodyField],
+  'list-keys': [20, struct({ ...request, bucket: u16, fromAnyReplica: flag, place: u32, limit, ranges })],
+  'list-typed-keys': [
+    150,
+    struct({ ...request, bucket: u16, fromAnyReplica: flag, place: u32, limit, ranges, type: u16 }),
+  ],
   'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   busy: [24, struct({ sequence: u53, durationMs: u32 })],
-  gossip: [32, envelope],
+  gossip: [32, opaqueBodyField],
   'merge-users': [40, struct({ ...request, document })],
   'users-merged': [41, struct({ ...reply, document: optional(document) })],
   'build-tree': [50, struct({ ...request, ...subject })],
@@ -165,7 +168,7 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   report: [94, struct({ ...reply, document })],
   'ask-time': [100, struct(request)],
   time: [101, struct({ ...reply, wallMs: u53 })],
-  publish: [110, struct({ life: u32, sequence: u53, body: payload })],
+  publish: [110, struct({ bootId: u32, sequence: u53, body: payload })],
   'ask-subscribers': [
     111,
     struct({ ...request, of: oneOf(TOPIC_KINDS, 'topic kind'), pattern: optional(payload), names: optional(payload) }),
@@ -177,16 +180,19 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'scripts-managed': [121, struct({ ...reply, hasKilled: flag })],
   'merge-functions': [122, struct({ ...request, document })],
   'functions-merged': [123, struct({ ...reply, document: optional(document) })],
-  wait: [140, struct({ life: u32, waits, ended: waitIds })],
+  wait: [140, struct({ bootId: u32, waits, ended: waitIds })],
   wake: [141, struct({ woken: waitIds, refused: refusedWaits })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
-  surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
+  surveyed: [71, struct({ ...reply, room: oneOf(DISK_SPACE_LEVELS, 'room'), hasOldCopies: flag, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],
   stock: [73, struct({ ...reply, storedBytes: u53, freeBytes: u53, drainedFor: u32, reached })],
   'merge-uses': [124, struct({ ...request, document })],
   'uses-merged': [125, struct({ ...reply, document: optional(document) })],
   'ask-databases': [74, struct(request)],
   databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, storeId: u53, stored })],
-  'prepare-switch': [76, struct({ ...request, step: oneOf(SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: code })],
+  'prepare-switch': [
+    76,
+    struct({ ...request, step: oneOf(LAYOUT_SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: code }),
+  ],
   'switch-prepared': [77, struct({ ...reply, obstacle: text, led: list(u32, 'switchedPartitions') })],
 };

@@ -2,9 +2,9 @@
  * The messages with which ring members report their load. They never contain keys, and are sent only to nodes that
  * advertise the protocol feature `load`.
  */
-import type { Reply, Request, Sent } from './envelope.ts';
+import type { Reply, Request, MessageHeader } from './envelope.ts';
 
-export interface AskLoad extends Request {
+export interface LoadRequest extends Request {
   readonly kind: 'ask-load';
 }
 
@@ -12,7 +12,7 @@ export interface AskLoad extends Request {
  * A reply that reports a ring member's recent load. Its command statistics cover the commands of the clients connected
  * to that member. Numbers are u32 unless noted.
  */
-export interface Load extends Reply {
+export interface LoadReply extends Reply {
   readonly kind: 'load';
   /** The epoch of the sender's topology: u53. */
   readonly epoch: number;
@@ -48,9 +48,9 @@ export interface Load extends Reply {
  * Temporarily assigns a leader to each listed partition. Every partition that is not listed returns to its preferred
  * leader.
  */
-export interface Steer extends Sent {
+export interface AssignLeadersMessage extends MessageHeader {
   readonly kind: 'steer';
   readonly leaders: readonly { readonly partition: number; readonly node: number }[];
 }
 
-export type LoadMessage = AskLoad | Load | Steer;
+export type LoadMessage = LoadRequest | LoadReply | AssignLeadersMessage;

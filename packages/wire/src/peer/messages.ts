@@ -10,31 +10,36 @@
  * because the nodes' clocks differ.
  */
 import type {
-  AskDatabases,
-  Databases,
-  MergeUses,
-  PrepareSwitch,
-  SwitchPrepared,
-  UsesMerged,
+  DatabaseStatsRequest,
+  DatabaseStatsReply,
+  MergeUsageRequest,
+  LayoutSwitchRequest,
+  LayoutSwitchReply,
+  MergeUsageReply,
 } from './database-messages.ts';
-import type { Reply, Request, Sent } from './envelope.ts';
+import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { LoadMessage } from './load-messages.ts';
-import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
+import type {
+  DrainStatusReply,
+  ReplicaStatusRequest,
+  ReplicaStatusReply,
+  DrainStatusRequest,
+} from './move-messages.ts';
 import type { PubSubMessage } from './pubsub-messages.ts';
-import type { AskReport, Report } from './report-messages.ts';
+import type { ReportRequest, ReportReply } from './report-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
-import type { PutSlice, SliceTaken } from './transfer-messages.ts';
-import type { TreeMessage } from './tree-messages.ts';
+import type { TableSliceRequest, TableSliceReply } from './transfer-messages.ts';
+import type { MerkleMessage } from './merkle-messages.ts';
 import type { WaitMessage } from './wait-messages.ts';
 
 /** Requests the record that the receiver's replica stores for a key. */
-export interface Fetch extends Request {
+export interface FetchRequest extends Request {
   readonly kind: 'fetch';
   readonly bucket: number;
   readonly key: Uint8Array;
 }
 
-export interface Fetched extends Reply {
+export interface FetchReply extends Reply {
   readonly kind: 'fetched';
   readonly record?: Uint8Array;
 }
@@ -46,14 +51,14 @@ export interface PositionRange {
 }
 
 /** Requests a page of live keys (`docs/internals/scan.md`). */
-export interface ListKeys extends Request {
+export interface ListKeysRequest extends Request {
   readonly kind: 'list-keys';
   readonly bucket: number;
   /**
    * If true, any node with complete replicas of the requested ranges may answer. If false, the receiver must be the
    * leader of all those ranges.
    */
-  readonly fromCopy: boolean;
+  readonly fromAnyReplica: boolean;
   /**
    * The point (u32) at which this page of the key scan starts, within the first requested hash ring position. Several
    * keys can have the same ring position, and are then ordered by a secondary hash. Keys at that first position are
@@ -70,13 +75,13 @@ export interface ListKeys extends Request {
 }
 
 /** Like `list-keys`, for the keys of one type. It is sent only to nodes with the feature `collections`. */
-export interface ListTypedKeys extends Omit<ListKeys, 'kind'> {
+export interface ListTypedKeysRequest extends Omit<ListKeysRequest, 'kind'> {
   readonly kind: 'list-typed-keys';
   /** The type's number in a record (u16). */
   readonly type: number;
 }
 
-export interface ListedKeys extends Reply {
+export interface ListKeysReply extends Reply {
   readonly kind: 'listed-keys';
   /** The scan cursor (u53) at which the next page starts. It is 0 if all the requested ranges have been listed. */
   readonly next: number;
@@ -113,7 +118,7 @@ export const PEER_REFUSAL_CODES = [
 export type PeerRefusalCode = (typeof PEER_REFUSAL_CODES)[number];
 
 /** The reply to a request that was not carried out. */
-export interface Refused extends Reply {
+export interface RefusalReply extends Reply {
   readonly kind: 'refused';
   readonly code: PeerRefusalCode;
   /** A human-readable reason. It is truncated to 512 bytes, and anything but printable ASCII is sent as `?`. */
@@ -123,19 +128,19 @@ export interface Refused extends Reply {
 }
 
 /** Requests the receiver's topology if it is newer than `epoch` (u53). */
-export interface WantTopology extends Sent {
+export interface TopologyRequest extends MessageHeader {
   readonly kind: 'want-topology';
   readonly epoch: number;
 }
 
-export interface TopologyIs extends Sent {
+export interface TopologyMessage extends MessageHeader {
   readonly kind: 'topology';
   /** The encoded topology (`docs/internals/formats/topology.md`). */
   readonly document: Uint8Array;
 }
 
 /** A heartbeat. It also asks the receiver to send a heartbeat back. */
-export interface Beat extends Sent {
+export interface HeartbeatMessage extends MessageHeader {
   readonly kind: 'beat';
   /** The epoch of the sender's topology: u53. */
   readonly epoch: number;
@@ -154,7 +159,7 @@ export interface Beat extends Sent {
  * Announces that the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
  * advertise the protocol feature `busy-notices`.
  */
-export interface Busy extends Sent {
+export interface BusyNoticeMessage extends MessageHeader {
   readonly kind: 'busy';
   /** Counts the sender's notices since its start, from 1: u53. A notice replaces those with lower numbers. */
   readonly sequence: number;
@@ -163,7 +168,7 @@ export interface Busy extends Sent {
 }
 
 /** Carries a replication message, which has its own encoding (`docs/internals/protocols/leader-messages.md`). */
-export interface Lead extends Sent {
+export interface ReplicationEnvelope extends MessageHeader {
   readonly kind: 'lead';
   readonly body: Uint8Array;
 }
@@ -172,59 +177,60 @@ export interface Lead extends Sent {
  * Carries commands that a node forwards to the leader of their keys, or the leader's results. The body is opaque at
  * this layer.
  */
-export interface Run extends Sent {
+export interface ForwardedCommandsEnvelope extends MessageHeader {
   readonly kind: 'run';
   readonly body: Uint8Array;
 }
 
 /** Carries gossip (`docs/internals/protocols/gossip-messages.md`). Sent only to peers with the feature `gossip`. */
-export interface GossipEnvelope extends Sent {
+export interface GossipEnvelope extends MessageHeader {
   readonly kind: 'gossip';
   readonly body: Uint8Array;
 }
 
-export interface StartName {
+export interface BootIdentity {
   /** The node's boot count (u53): how many times it had been started from its data directory, as of this startup. */
   readonly boot: number;
   /**
    * A random id (u32) that the node chooses at each startup. The boot count alone does not identify a startup, because
    * nodes started from two copies of one data directory have the same boot count.
    */
-  readonly life: number;
+  readonly bootId: number;
 }
 
 /**
  * Announces that the sender has started. The receiver records each startup, so that it can later detect whether the
  * sender's disk was wiped or restored from an old copy.
  */
-export interface Greet extends Request, StartName {
+export interface AnnounceBootRequest extends Request, BootIdentity {
   readonly kind: 'greet';
   /**
    * The sender's previous startup, as the receiver has it on record. By setting this field, the sender confirms that
    * its own disk also has a record of that startup. The receiver then knows that the sender's disk was not wiped or
    * restored from an old copy.
    */
-  readonly after?: StartName;
+  readonly after?: BootIdentity;
 }
 
 /**
- * The reply to `Greet`, the request with which a node announces that it has started. Normally this reply confirms that
- * the new startup has been recorded durably. However, the replying node may have a record of an earlier startup of that
- * node which the request did not mention. It then does not record the new startup, and returns the earlier one in
- * `knows`.
+ * The reply to `AnnounceBootRequest`, the request with which a node announces that it has started. Normally this reply
+ * confirms that the new startup has been recorded durably. However, the replying node may have a record of an earlier
+ * startup of that node which the request did not mention. It then does not record the new startup, and returns the
+ * earlier one in `knows`.
  */
-export interface Greeted extends Reply {
+export interface AnnounceBootReply extends Reply {
   readonly kind: 'greeted';
   /** The epoch of the replying node's topology: u53. */
   readonly epoch: number;
   /**
-   * An earlier startup of the node that sent the `Greet` request. It is present if the replying node has this startup
-   * on record, but the request did not mention it. In that case, the replying node has not recorded the new startup.
+   * An earlier startup of the node that sent the `AnnounceBootRequest` request. It is present if the replying node has
+   * this startup on record, but the request did not mention it. In that case, the replying node has not recorded the
+   * new startup.
    */
-  readonly knows?: StartName;
+  readonly knows?: BootIdentity;
 }
 
-export interface ReplicaName {
+export interface ReplicaReference {
   /**
    * The name of the replica's placement class, which is a group of databases with the same replication settings. It is
    * 1 to 64 bytes of printable ASCII.
@@ -239,7 +245,7 @@ export interface ReplicaName {
  * A request to change the state of the sender's own replicas in the topology. It is sent to a voter, one of the nodes
  * that agree on topology changes.
  */
-export interface ChangeReplicas extends Request {
+export interface ChangeReplicasRequest extends Request {
   readonly kind: 'change-replicas';
   /**
    * The new state of the replicas listed in `replicas`. `rebuilding` means that they may be missing data, and `filled`
@@ -247,10 +253,10 @@ export interface ChangeReplicas extends Request {
    * to all of the sender's replicas.
    */
   readonly change: 'rebuilding' | 'filled';
-  readonly replicas: readonly ReplicaName[];
+  readonly replicas: readonly ReplicaReference[];
 }
 
-export interface ReplicasChanged extends Reply {
+export interface ChangeReplicasReply extends Reply {
   readonly kind: 'replicas-changed';
   /** The current topology, encoded. */
   readonly document: Uint8Array;
@@ -260,24 +266,24 @@ export interface ReplicasChanged extends Reply {
  * Carries a request of the consensus protocol for topology changes (`docs/internals/protocols/agreement-messages.md`).
  * The receiver must advertise the protocol feature `votes`.
  */
-export interface AskVoter extends Request {
+export interface ConsensusRequest extends Request {
   readonly kind: 'ask-voter';
   readonly body: Uint8Array;
 }
 
-export interface Voted extends Reply {
+export interface ConsensusReply extends Reply {
   readonly kind: 'voted';
   readonly body: Uint8Array;
 }
 
 /** Sends the sender's ACL users (`docs/internals/formats/users.md`) for the receiver to merge. */
-export interface MergeUsers extends Request {
+export interface MergeUsersRequest extends Request {
   readonly kind: 'merge-users';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the users were merged and are durable. */
-export interface UsersMerged extends Reply {
+export interface MergeUsersReply extends Reply {
   readonly kind: 'users-merged';
   /** The encoded list of ACL users after the merge. Present only if it differs from the list in the request. */
   readonly document?: Uint8Array;
@@ -287,56 +293,56 @@ export interface UsersMerged extends Reply {
  * Requests the wall-clock time that the receiver uses for key expiry. Sent only to nodes that advertise the protocol
  * feature `time`.
  */
-export interface AskTime extends Request {
+export interface WallTimeRequest extends Request {
   readonly kind: 'ask-time';
 }
 
-export interface Time extends Reply {
+export interface WallTimeReply extends Reply {
   readonly kind: 'time';
   /** The time that the sender uses for expiry, in ms since 1970: u53. */
   readonly wallMs: number;
 }
 
 export type PeerMessage =
-  | Fetch
-  | Fetched
-  | Refused
-  | WantTopology
-  | TopologyIs
-  | Beat
-  | Busy
+  | FetchRequest
+  | FetchReply
+  | RefusalReply
+  | TopologyRequest
+  | TopologyMessage
+  | HeartbeatMessage
+  | BusyNoticeMessage
   | GossipEnvelope
-  | ListKeys
-  | ListTypedKeys
-  | ListedKeys
-  | Greet
-  | Greeted
-  | ChangeReplicas
-  | ReplicasChanged
-  | AskVoter
-  | Voted
-  | MergeUsers
-  | UsersMerged
-  | TreeMessage
-  | PutSlice
-  | SliceTaken
-  | Survey
-  | Surveyed
+  | ListKeysRequest
+  | ListTypedKeysRequest
+  | ListKeysReply
+  | AnnounceBootRequest
+  | AnnounceBootReply
+  | ChangeReplicasRequest
+  | ChangeReplicasReply
+  | ConsensusRequest
+  | ConsensusReply
+  | MergeUsersRequest
+  | MergeUsersReply
+  | MerkleMessage
+  | TableSliceRequest
+  | TableSliceReply
+  | ReplicaStatusRequest
+  | ReplicaStatusReply
   | LoadMessage
   | PubSubMessage
   | ScriptMessage
   | WaitMessage
-  | AskTime
-  | Time
-  | TakeStock
-  | Stock
-  | MergeUses
-  | UsesMerged
-  | AskDatabases
-  | Databases
-  | PrepareSwitch
-  | SwitchPrepared
-  | AskReport
-  | Report
-  | Lead
-  | Run;
+  | WallTimeRequest
+  | WallTimeReply
+  | DrainStatusRequest
+  | DrainStatusReply
+  | MergeUsageRequest
+  | MergeUsageReply
+  | DatabaseStatsRequest
+  | DatabaseStatsReply
+  | LayoutSwitchRequest
+  | LayoutSwitchReply
+  | ReportRequest
+  | ReportReply
+  | ReplicationEnvelope
+  | ForwardedCommandsEnvelope;

@@ -5,13 +5,13 @@
 import type { Reply, Request } from './envelope.ts';
 
 /** How much disk space a member has for more replicas. Each level is encoded as its index plus one. */
-export const ROOMS = ['enough', 'little', 'none'] as const;
+export const DISK_SPACE_LEVELS = ['enough', 'little', 'none'] as const;
 
 /**
  * Requests a member's replication status for the listed partitions. Sent only to nodes that advertise the protocol
  * feature `moves`.
  */
-export interface Survey extends Request {
+export interface ReplicaStatusRequest extends Request {
   readonly kind: 'survey';
   /** The partitions (u32 each), numbered in the same way as in replication messages. */
   readonly partitions: readonly number[];
@@ -28,10 +28,10 @@ export interface ServedPartition {
   readonly caughtUp: readonly number[];
 }
 
-export interface Surveyed extends Reply {
+export interface ReplicaStatusReply extends Reply {
   readonly kind: 'surveyed';
   /** Whether the sender has disk space for more replicas. */
-  readonly room: (typeof ROOMS)[number];
+  readonly room: (typeof DISK_SPACE_LEVELS)[number];
   /**
    * Whether the sender still holds replica data written by an earlier Torc release, which used leaderless replication.
    * That data may include writes that no other replica has.
@@ -45,7 +45,7 @@ export interface Surveyed extends Reply {
  * Asks a member for its disk usage, and whether it is ready to be removed from the ring. Sent only to nodes that
  * advertise the protocol feature `members`.
  */
-export interface TakeStock extends Request {
+export interface DrainStatusRequest extends Request {
   readonly kind: 'take-stock';
   readonly partitions: readonly number[];
 }
@@ -55,12 +55,12 @@ export interface TakeStock extends Request {
  * version number, and every Raft term belongs to one such version. `placement` is the version of the last term in which
  * this replica took part.
  */
-export interface ReachedPlacement {
+export interface ReplicaPlacementVersion {
   readonly partition: number;
   readonly placement: number;
 }
 
-export interface Stock extends Reply {
+export interface DrainStatusReply extends Reply {
   readonly kind: 'stock';
   /** Total size of the sender's SSTables and memtables: u53. `freeBytes`, also a u53, is the free space on its disk. */
   readonly storedBytes: number;
@@ -72,5 +72,5 @@ export interface Stock extends Reply {
    */
   readonly drainedFor: number;
   /** The requested partitions for which the sender holds a complete replica. */
-  readonly reached: readonly ReachedPlacement[];
+  readonly reached: readonly ReplicaPlacementVersion[];
 }

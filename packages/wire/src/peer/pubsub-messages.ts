@@ -2,17 +2,17 @@
  * The peer messages of publish and subscribe (`docs/internals/pubsub.md`). They are sent only to nodes that advertise
  * the protocol feature `pubsub`.
  */
-import type { Reply, Request, Sent } from './envelope.ts';
+import type { Reply, Request, MessageHeader } from './envelope.ts';
 
 /** The three namespaces of subscriptions: those of SUBSCRIBE, SSUBSCRIBE and PSUBSCRIBE. */
 export const TOPIC_KINDS = ['channel', 'shard', 'pattern'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
 
 /** Carries published messages, or changes of the sender's subscriber counts. */
-export interface Publish extends Sent {
+export interface PublishMessage extends MessageHeader {
   readonly kind: 'publish';
   /** Chosen at random each time the sender starts: u32. */
-  readonly life: number;
+  readonly bootId: number;
   /** Increases with each message within one start, so that the receiver can ignore a delayed one: u53. */
   readonly sequence: number;
   readonly body: Uint8Array;
@@ -21,7 +21,7 @@ export interface Publish extends Sent {
 /**
  * Requests the subscriber counts of the receiver's own clients. Without a filter, all topics of the kind are listed.
  */
-export interface AskSubscribers extends Request {
+export interface SubscriberCountsRequest extends Request {
   readonly kind: 'ask-subscribers';
   readonly of: TopicKind;
   /** Selects the topics that match this glob pattern. */
@@ -30,13 +30,13 @@ export interface AskSubscribers extends Request {
   readonly names?: Uint8Array;
 }
 
-export interface Subscribers extends Reply {
+export interface SubscriberCountsReply extends Reply {
   readonly kind: 'subscribers';
   readonly body: Uint8Array;
 }
 
 /** Sends the setting `notify-keyspace-events`. The receiver adopts it if it is newer than its own. */
-export interface SetEvents extends Request {
+export interface SetKeyspaceEventsRequest extends Request {
   readonly kind: 'set-events';
   /** The enabled event classes, as bit flags: u32. */
   readonly classes: number;
@@ -44,8 +44,13 @@ export interface SetEvents extends Request {
   readonly version: number;
 }
 
-export interface EventsSet extends Reply {
+export interface SetKeyspaceEventsReply extends Reply {
   readonly kind: 'events-set';
 }
 
-export type PubSubMessage = Publish | AskSubscribers | Subscribers | SetEvents | EventsSet;
+export type PubSubMessage =
+  | PublishMessage
+  | SubscriberCountsRequest
+  | SubscriberCountsReply
+  | SetKeyspaceEventsRequest
+  | SetKeyspaceEventsReply;

@@ -8,30 +8,30 @@ export const SCRIPT_ACTIONS = ['load', 'flush', 'kill'] as const;
 export type ScriptAction = (typeof SCRIPT_ACTIONS)[number];
 
 /** Repeats SCRIPT LOAD, SCRIPT FLUSH or SCRIPT KILL on the receiver. */
-export interface ManageScripts extends Request {
+export interface ScriptActionRequest extends Request {
   readonly kind: 'manage-scripts';
   readonly action: ScriptAction;
   /** The script to load. Empty for the other actions. */
   readonly source: Uint8Array;
 }
 
-export interface ScriptsManaged extends Reply {
+export interface ScriptActionReply extends Reply {
   readonly kind: 'scripts-managed';
   /** Whether a running script was killed. */
   readonly hasKilled: boolean;
 }
 
 /** Sends the sender's function libraries for the receiver to merge. */
-export interface MergeFunctions extends Request {
+export interface MergeFunctionsRequest extends Request {
   readonly kind: 'merge-functions';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the libraries were merged and are durable. */
-export interface FunctionsMerged extends Reply {
+export interface MergeFunctionsReply extends Reply {
   readonly kind: 'functions-merged';
   /** The libraries after the merge. Present only if they differ from those in the request. */
   readonly document?: Uint8Array;
 }
 
-export type ScriptMessage = ManageScripts | ScriptsManaged | MergeFunctions | FunctionsMerged;
+export type ScriptMessage = ScriptActionRequest | ScriptActionReply | MergeFunctionsRequest | MergeFunctionsReply;

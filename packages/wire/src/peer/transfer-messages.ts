@@ -3,10 +3,10 @@
  * protocol feature `tables`.
  */
 import type { Reply, Request } from './envelope.ts';
-import type { TreeSubject } from './tree-messages.ts';
+import type { MerkleTreeScope } from './merkle-messages.ts';
 
 /** Carries one slice of SSTable data. A leader sends a series of these messages to rebuild a follower's replica. */
-export interface PutSlice extends Request, Pick<TreeSubject, 'partition' | 'term'> {
+export interface TableSliceRequest extends Request, Pick<MerkleTreeScope, 'partition' | 'term'> {
   readonly kind: 'put-slice';
   /**
    * Identifies the replica rebuild that this message belongs to (u53). A leader starts rebuilding a follower's replica
@@ -26,6 +26,6 @@ export interface PutSlice extends Request, Pick<TreeSubject, 'partition' | 'term
  * Acknowledges one slice of an SSTable transfer. The acknowledgement of the last slice also confirms that the follower
  * has durably installed all slices.
  */
-export interface SliceTaken extends Reply {
+export interface TableSliceReply extends Reply {
   readonly kind: 'slice-taken';
 }

@@ -2,7 +2,7 @@
  * The peer messages of blocking commands (`docs/internals/blocking.md`). They may be lost, and are sent only when every
  * member advertises the protocol feature `collections`.
  */
-import type { Sent } from './envelope.ts';
+import type { MessageHeader } from './envelope.ts';
 
 export interface WaitRequest {
   /** Identifies the wait within one start of its node: u53. */
@@ -14,10 +14,10 @@ export interface WaitRequest {
 }
 
 /** Registers or renews waits at the leader of their keys, and then ends others. */
-export interface Wait extends Sent {
+export interface RegisterWaitsMessage extends MessageHeader {
   readonly kind: 'wait';
   /** Chosen at random each time the sender starts: u32. */
-  readonly life: number;
+  readonly bootId: number;
   readonly waits: readonly WaitRequest[];
   readonly ended: readonly number[];
 }
@@ -29,10 +29,10 @@ export interface RefusedWait {
 }
 
 /** Names the receiver's waits whose keys are ready, and those whose keys the sender does not lead. */
-export interface Wake extends Sent {
+export interface WakeWaitersMessage extends MessageHeader {
   readonly kind: 'wake';
   readonly woken: readonly number[];
   readonly refused: readonly RefusedWait[];
 }
 
-export type WaitMessage = Wait | Wake;
+export type WaitMessage = RegisterWaitsMessage | WakeWaitersMessage;

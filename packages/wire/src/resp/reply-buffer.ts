@@ -6,8 +6,8 @@
  * statuses and errors, are exempt from the limit.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { asciiBytes, copyBytes, copyWords, releaseBytes, wordsOf } from '@torc/base/bytes';
-import { cutRange } from '@torc/base/slab';
+import { asciiBytes, copyBytes, copyViewBytes, releaseBytes, dataViewOf } from '@torc/base/bytes';
+import { allocateSlabRange } from '@torc/base/slab';
 
 /** Initial size. It is small because ten thousand mostly idle connections each have a buffer. */
 const FIRST_BYTES = 2 * 1024;
@@ -70,8 +70,8 @@ export class ReplyBuffer {
   /** A DataView of `bytes`, created on first use. */
   #words: DataView | undefined;
   /**
-   * Large buffers that have been replaced, but that the socket is still sending from. The method `returned` frees them
-   * once those writes have finished.
+   * Large buffers that have been replaced, but that the socket is still sending from. The method `releaseLentBuffers`
+   * frees them once those writes have finished.
    */
   readonly #lent: Uint8Array[] = [];
 
@@ -121,7 +121,7 @@ export class ReplyBuffer {
     if (this.end + length + 24 > this.bytes.length) this.reserveValues(length + 24);
     this.#prefixed(0x24, length);
     if (words === undefined) copyBytes(bytes, start, end, this.bytes, this.end);
-    else copyWords(words, start, end, this.#viewed(), this.end);
+    else copyViewBytes(words, start, end, this.#dataView(), this.end);
     this.end += length;
     this.#crlf();
   }
@@ -253,7 +253,7 @@ export class ReplyBuffer {
    * Frees the old buffers that `discard` kept alive because the socket was still sending from them. Call it once the
    * socket has finished those writes.
    */
-  returned(): void {
+  releaseLentBuffers(): void {
     for (const array of this.#lent) releaseBytes(array);
     this.#lent.length = 0;
   }
@@ -288,14 +288,14 @@ export class ReplyBuffer {
 
   range({ words, start, end }: ByteRange): void {
     this.reserve(end - start);
-    copyWords(words, start, end, this.#viewed(), this.end);
+    copyViewBytes(words, start, end, this.#dataView(), this.end);
     this.end += end - start;
   }
 
   /** Appends all bytes of another buffer. */
   append(other: ReplyBuffer): void {
     this.reserve(other.end);
-    copyWords(other.#viewed(), 0, other.end, this.#viewed(), this.end);
+    copyViewBytes(other.#dataView(), 0, other.end, this.#dataView(), this.end);
     this.end += other.end;
   }
 
@@ -304,13 +304,13 @@ export class ReplyBuffer {
    * short-term use only.
    */
   copyFrom(start: number, extraBytes = 0): ByteRange {
-    const copy = cutRange(this.end - start + extraBytes);
-    copyWords(this.#viewed(), start, this.end, copy.words, copy.start);
+    const copy = allocateSlabRange(this.end - start + extraBytes);
+    copyViewBytes(this.#dataView(), start, this.end, copy.words, copy.start);
     return copy;
   }
 
-  #viewed(): DataView {
-    this.#words ??= wordsOf(this.bytes);
+  #dataView(): DataView {
+    this.#words ??= dataViewOf(this.bytes);
     return this.#words;
   }
 

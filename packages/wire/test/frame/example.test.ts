@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeBye, encodeBye } from '@torc/wire/frame/bye';
 import { BYE, HELLO, MESSAGE, PROBE } from '@torc/wire/frame/frame';
-import { FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
+import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, type Hello } from '@torc/wire/frame/hello';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
@@ -35,14 +35,14 @@ test('the reader decodes the example frames in peer-wire.md', () => {
   const read: unknown[] = [];
   for (const bytes of documentedBytes(PAGE).values()) {
     reader.feed(bytes);
-    assert.equal(reader.next(), FRAME, reader.problem);
+    assert.equal(reader.next(), FRAME_READY, reader.problem);
     const { kind, bytes: payload, start, end } = reader;
     if (kind === HELLO) read.push(decodeHello(payload, start, end));
     if (kind === MESSAGE) read.push(decodeMessage(payload, start, end));
     if (kind === PROBE) read.push(end - start);
     if (kind === BYE) read.push(decodeBye(payload, start, end));
     if (kind === HELLO) reader.allowMessages(1000);
-    assert.equal(reader.next(), MORE);
+    assert.equal(reader.next(), NEED_MORE);
   }
   assert.deepEqual(read, [HELLO_SAID, MESSAGE_SAID, 0, 'closed']);
 });

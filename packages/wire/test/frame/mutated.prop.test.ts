@@ -6,11 +6,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { equalBytes, writeU32 } from '@torc/base/bytes';
-import { noise } from '@torc/testkit/conformance/suite';
+import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, payloadLength, type FrameKind } from '@torc/wire/frame/frame';
-import { FRAME, FrameReader } from '@torc/wire/frame/frame-reader';
+import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello } from '@torc/wire/frame/hello';
 import { frameOf } from './frame-of.ts';
 
@@ -24,9 +24,9 @@ const GREETING = encodeHello({
 });
 const SAID: readonly (readonly [FrameKind, Uint8Array])[] = [
   [HELLO, GREETING],
-  [MESSAGE, noise(40, 1)],
+  [MESSAGE, pseudoRandomBytes(40, 1)],
   [PROBE, new Uint8Array(0)],
-  [MESSAGE, noise(300, 2)],
+  [MESSAGE, pseudoRandomBytes(300, 2)],
   [BYE, Uint8Array.of(1)],
 ];
 const FRAMES = SAID.map(([kind, payload], number) => frameOf(kind, number, payload));
@@ -58,7 +58,7 @@ const MUTATIONS: readonly Mutation[] = [
     frames[place] = (frames[place] as Uint8Array).slice(0, random.below((frames[place] as Uint8Array).length));
   },
   function lengthen(frames, random) {
-    frames.splice(random.below(frames.length), 0, noise(1 + random.below(40), 1 + random.below(1000)));
+    frames.splice(random.below(frames.length), 0, pseudoRandomBytes(1 + random.below(40), 1 + random.below(1000)));
   },
   function exchange(frames, random) {
     const [one, other] = [random.below(frames.length), random.below(frames.length)];
@@ -94,7 +94,7 @@ test(`the reader delivers only a prefix of the original frames from ${RUNS} muta
     let delivered = 0;
     for (const chunk of chunked(frames, random)) {
       reader.feed(chunk);
-      while (reader.next() === FRAME) {
+      while (reader.next() === FRAME_READY) {
         const { kind, bytes, start, end } = reader;
         const isSigned = mutation.name === 'signedAnew';
         const [wantedKind, wanted] = SAID[delivered] as (typeof SAID)[number];

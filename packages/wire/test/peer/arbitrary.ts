@@ -38,7 +38,7 @@ const only = <K extends string>(word: K): fc.Arbitrary<K> => fc.constant(word);
 
 const request = { stamp: u53, id: u32, remainingMs: u32 };
 const reply = { stamp: u53, id: u32 };
-const start = { boot: u53, life: u32 };
+const start = { boot: u53, bootId: u32 };
 const ranges = fc
   .uniqueArray(u32, { minLength: 1, maxLength: 5 })
   .map((starts) =>
@@ -71,7 +71,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     kind: only('list-keys'),
     ...request,
     bucket: u16,
-    fromCopy: fc.boolean(),
+    fromAnyReplica: fc.boolean(),
     place: u32,
     limit: upTo(4096),
     ranges,
@@ -80,7 +80,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     kind: only('list-typed-keys'),
     ...request,
     bucket: u16,
-    fromCopy: fc.boolean(),
+    fromAnyReplica: fc.boolean(),
     place: u32,
     limit: upTo(4096),
     ranges,
@@ -165,7 +165,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   wait: fields({
     kind: only('wait'),
     stamp: u53,
-    life: u32,
+    bootId: u32,
     waits: fc.array(fields({ wait: u53, since: u53, body: bytes }), { maxLength: 3 }),
     ended: fc.array(u53, { maxLength: 3 }),
   }),
@@ -175,7 +175,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     woken: fc.array(u53, { maxLength: 3 }),
     refused: fc.array(fields({ wait: u53, leader: u53 }), { maxLength: 3 }),
   }),
-  publish: fields({ kind: only('publish'), stamp: u53, life: u32, sequence: u53, body: bytes }),
+  publish: fields({ kind: only('publish'), stamp: u53, bootId: u32, sequence: u53, body: bytes }),
   'ask-subscribers': fields(
     { kind: only('ask-subscribers'), ...request, of: fc.constantFrom(...TOPIC_KINDS) },
     { pattern: bytes, names: bytes },

@@ -57,18 +57,18 @@ function lengthAt(bytes: Uint8Array, length: number): number {
 
 for (const [field, limit, make] of BLOBS) {
   test(`${field} is accepted at the limit ${limit}, and rejected by encoder and decoder above it`, () => {
-    const most = PEER_LIMITS[limit];
-    const bytes = encodeMessage(make(new Uint8Array(most).fill(0xaa)));
+    const max = PEER_LIMITS[limit];
+    const bytes = encodeMessage(make(new Uint8Array(max).fill(0xaa)));
     assert.deepEqual(encodeMessage(decode(bytes)), bytes);
-    const beyond = codecError(new RegExp(`${limit}: ${most + 1}, maximum ${most}`));
-    assert.throws(() => encodeMessage(make(new Uint8Array(most + 1).fill(0xaa))), beyond);
+    const beyond = codecError(new RegExp(`${limit}: ${max + 1}, maximum ${max}`));
+    assert.throws(() => encodeMessage(make(new Uint8Array(max + 1).fill(0xaa))), beyond);
     // Extend the field by one byte, so that the message is well formed and only exceeds the limit.
-    const at = lengthAt(bytes, most);
+    const at = lengthAt(bytes, max);
     const longer = new Uint8Array(bytes.length + 1);
-    longer.set(bytes.subarray(0, at + 4 + most));
-    longer[at + 4 + most] = 0xaa;
-    longer.set(bytes.subarray(at + 4 + most), at + 5 + most);
-    writeU32(longer, at, most + 1);
+    longer.set(bytes.subarray(0, at + 4 + max));
+    longer[at + 4 + max] = 0xaa;
+    longer.set(bytes.subarray(at + 4 + max), at + 5 + max);
+    writeU32(longer, at, max + 1);
     assert.throws(() => decode(longer), beyond);
     // The limit is checked first: a declared length of 4 GiB fails on the limit, although only four bytes follow.
     writeU32(longer, at, 0xffffffff);

@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { arrayOf, bytesOf, feedAll, latin1 } from './feed.ts';
-import { meaningOf } from './reference-decoder.ts';
+import { respArrayOf, bytesOf, feedAll, latin1 } from './feed.ts';
+import { referenceDecode } from './reference-decoder.ts';
 
 /** Small limits, so that corrupt input exceeds them. The valid streams generated below stay within them. */
 const LIMITS = { bulkBytes: 32, args: 6, commandBytes: 170, inlineBytes: 100 };
@@ -24,7 +24,7 @@ const bytesText = (maxLength: number): fc.Arbitrary<string> => fc.uint8Array({ m
 
 const array: fc.Arbitrary<Piece> = fc
   .array(fc.oneof(bytesText(24), awkward), { minLength: 1, maxLength: 5 })
-  .map((args) => ({ wire: arrayOf(...args), args }));
+  .map((args) => ({ wire: respArrayOf(...args), args }));
 
 const word = fc.record({ text: fc.oneof(bytesText(5), awkward), form: fc.constantFrom('bare', 'double', 'single') });
 
@@ -118,7 +118,7 @@ test('a valid stream decodes to its commands however it is split, paused and rew
     fc.property(pieces, chunking, (whole, how) => {
       const text = whole.map(({ wire }) => wire).join('');
       const commands = whole.flatMap(({ args }) => (args === undefined ? [] : [args]));
-      assert.deepEqual(meaningOf(text, LIMITS), { commands, outcome: 'more' });
+      assert.deepEqual(referenceDecode(text, LIMITS), { commands, outcome: 'more' });
       const fed = feedText(text, how);
       assert.deepEqual(fed.commands, commands);
       assert.equal(fed.outcome, 'more');
@@ -131,12 +131,12 @@ test('10,000 corrupt streams give the same result as the reference decoder, in b
   const seen = { more: 0, broken: 0, commands: 0 };
   fc.assert(
     fc.property(anyText, chunking, (text, how) => {
-      const { commands, outcome } = meaningOf(text, LIMITS);
+      const { commands, outcome } = referenceDecode(text, LIMITS);
       const fed = feedText(text, how);
       assert.deepEqual(fed.commands, commands);
       assert.equal(fed.outcome, outcome, fed.problem);
       assert.equal(fed.problem === '', outcome === 'more');
-      assert.ok(fed.mostHeldBytes <= 4096, `${fed.mostHeldBytes} bytes held`);
+      assert.ok(fed.maxHeldBytes <= 4096, `${fed.maxHeldBytes} bytes held`);
       seen[outcome] += 1;
       seen.commands += commands.length;
     }),
@@ -151,12 +151,12 @@ test('the decoder buffers at most twice the size of the largest command plus one
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1000, max: 30_000 }), (values, chunkBytes) => {
       const commands = values.map((bytes, i) => ['SET', `k${i}`, 'v'.repeat(bytes)]);
-      const bytes = bytesOf(commands.map((args) => arrayOf(...args)).join(''));
+      const bytes = bytesOf(commands.map((args) => respArrayOf(...args)).join(''));
       const cuts = Array.from({ length: Math.floor(bytes.length / chunkBytes) }, (_, i) => (i + 1) * chunkBytes);
       const fed = feedAll(bytes, cuts);
       assert.deepEqual(fed.commands, commands);
       const bound = 2 * Math.max(4096, Math.max(...values) + 50 + chunkBytes);
-      assert.ok(fed.mostHeldBytes <= bound, `${fed.mostHeldBytes} bytes held, ${bound} allowed`);
+      assert.ok(fed.maxHeldBytes <= bound, `${fed.maxHeldBytes} bytes held, ${bound} allowed`);
     }),
     { numRuns: 200 },
   );

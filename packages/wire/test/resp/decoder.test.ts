@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { BROKEN, COMMAND, MORE, RespDecoder } from '@torc/wire/resp/decoder';
+import { PROTOCOL_ERROR, COMMAND_READY, NEED_MORE, RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import { argumentsOf, arrayOf, bytesOf, everyByte, feedAll } from './feed.ts';
-import { meaningOf } from './reference-decoder.ts';
+import { argumentsOf, respArrayOf, bytesOf, splitsAtEveryByte, feedAll } from './feed.ts';
+import { referenceDecode } from './reference-decoder.ts';
 
 const SMALL = { bulkBytes: 10, args: 3, commandBytes: 40, inlineBytes: 20 };
 
@@ -28,14 +28,14 @@ const TRANSCRIPT: readonly (readonly [wire: string, args?: readonly string[]])[]
   ['set "a b\\n\\x00\\"" \'it\\\'s\'\r\n', ['set', 'a b\n\0"', "it's"]],
   ["echo ''\r\n", ['echo', '']],
   ['*3\r\n$3\r\nSET\r\n$0\r\n\r\n$0\r\n\r\n', ['SET', '', '']],
-  [arrayOf(''), ['']],
-  [arrayOf('SET', 'a\r\nb', '\0\xff\xc0\x80\xed\xa0\x80\r'), ['SET', 'a\r\nb', '\0\xff\xc0\x80\xed\xa0\x80\r']],
-  [arrayOf('SET', '*1\r\n$4\r\nPING\r\n', '\n'), ['SET', '*1\r\n$4\r\nPING\r\n', '\n']],
-  [arrayOf('DEL', ...MANY), ['DEL', ...MANY]],
+  [respArrayOf(''), ['']],
+  [respArrayOf('SET', 'a\r\nb', '\0\xff\xc0\x80\xed\xa0\x80\r'), ['SET', 'a\r\nb', '\0\xff\xc0\x80\xed\xa0\x80\r']],
+  [respArrayOf('SET', '*1\r\n$4\r\nPING\r\n', '\n'), ['SET', '*1\r\n$4\r\nPING\r\n', '\n']],
+  [respArrayOf('DEL', ...MANY), ['DEL', ...MANY]],
   ['*0\r\n*0\r\n*-1\r\n'],
   ['$5\r\n', ['$5']],
-  [arrayOf('GET', 'a'), ['GET', 'a']],
-  [arrayOf('GET', 'b'), ['GET', 'b']],
+  [respArrayOf('GET', 'a'), ['GET', 'a']],
+  [respArrayOf('GET', 'b'), ['GET', 'b']],
 ];
 
 const wire = TRANSCRIPT.map(([text]) => text).join('');
@@ -47,7 +47,7 @@ describe('a stream of array and inline commands', () => {
     const fed = feedAll(input, []);
     assert.deepEqual(fed.commands, expected);
     assert.equal(fed.outcome, 'more');
-    assert.deepEqual(meaningOf(wire, DEFAULT_RESP_LIMITS), { commands: expected, outcome: 'more' });
+    assert.deepEqual(referenceDecode(wire, DEFAULT_RESP_LIMITS), { commands: expected, outcome: 'more' });
   });
 
   test('is decoded when split into two chunks at any byte', () => {
@@ -80,7 +80,7 @@ describe('a stream of array and inline commands', () => {
   });
 
   test('is decoded when fed byte by byte, also with empty chunks in between', () => {
-    const cuts = everyByte(input.length);
+    const cuts = splitsAtEveryByte(input.length);
     assert.deepEqual(feedAll(input, cuts).commands, expected);
     assert.deepEqual(feedAll(input, cuts, { parks: () => true }).commands, expected);
     const twice = cuts.flatMap((cut) => [cut, cut]);
@@ -89,8 +89,8 @@ describe('a stream of array and inline commands', () => {
 
   test('yields only its complete commands when truncated at any byte', () => {
     for (let end = 0; end <= input.length; end += 1) {
-      const fed = feedAll(input.subarray(0, end), everyByte(end));
-      assert.deepEqual(fed.commands, meaningOf(wire.slice(0, end), DEFAULT_RESP_LIMITS).commands, `${end} bytes`);
+      const fed = feedAll(input.subarray(0, end), splitsAtEveryByte(end));
+      assert.deepEqual(fed.commands, referenceDecode(wire.slice(0, end), DEFAULT_RESP_LIMITS).commands, `${end} bytes`);
       assert.equal(fed.outcome, 'more');
     }
   });
@@ -99,7 +99,7 @@ describe('a stream of array and inline commands', () => {
 test('a command with a 64 KiB key is decoded wherever it is split, and byte by byte', () => {
   const key = Array.from({ length: 65536 }, (_, i) => String.fromCharCode((i * 7 + (i >> 8)) & 0xff)).join('');
   const commands = [['PING'], ['SET', key, 'v'], ['GET', 'a']];
-  const bytes = bytesOf(commands.map((args) => arrayOf(...args)).join(''));
+  const bytes = bytesOf(commands.map((args) => respArrayOf(...args)).join(''));
   const isNearEnd = (cut: number): boolean => cut < 200 || cut > bytes.length - 200;
   for (let cut = 0; cut <= bytes.length; cut += isNearEnd(cut) ? 1 : 61) {
     const fed = feedAll(bytes, [cut]);
@@ -110,15 +110,15 @@ test('a command with a 64 KiB key is decoded wherever it is split, and byte by b
       `cut at ${cut}`,
     );
   }
-  assert.deepEqual(feedAll(bytes, everyByte(bytes.length)).commands, commands);
+  assert.deepEqual(feedAll(bytes, splitsAtEveryByte(bytes.length)).commands, commands);
 });
 
 describe('paused decoding', () => {
   test('resumes without new input after the caller has overwritten the original chunk', () => {
-    const chunk = bytesOf(`${arrayOf('GET', 'a')}echo b\r\n${arrayOf('GET', 'c')}*1\r\n$4\r\nPI`);
+    const chunk = bytesOf(`${respArrayOf('GET', 'a')}echo b\r\n${respArrayOf('GET', 'c')}*1\r\n$4\r\nPI`);
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(chunk);
-    assert.equal(decoder.next(), COMMAND);
+    assert.equal(decoder.next(), COMMAND_READY);
     assert.deepEqual(argumentsOf(decoder), ['GET', 'a']);
     decoder.keep();
     chunk.fill(0);
@@ -126,29 +126,29 @@ describe('paused decoding', () => {
       ['echo', 'b'],
       ['GET', 'c'],
     ]) {
-      assert.equal(decoder.next(), COMMAND);
+      assert.equal(decoder.next(), COMMAND_READY);
       assert.deepEqual(argumentsOf(decoder), args);
       decoder.keep();
     }
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     decoder.feed(bytesOf('NG\r\n'));
-    assert.equal(decoder.next(), COMMAND);
+    assert.equal(decoder.next(), COMMAND_READY);
     assert.deepEqual(argumentsOf(decoder), ['PING']);
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
   });
 
   test('appends a chunk that arrives during the pause to the unread input', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-    decoder.feed(bytesOf(`ping\r\n${arrayOf('GET', 'a')}*1\r\n`));
-    assert.equal(decoder.next(), COMMAND);
+    decoder.feed(bytesOf(`ping\r\n${respArrayOf('GET', 'a')}*1\r\n`));
+    assert.equal(decoder.next(), COMMAND_READY);
     decoder.keep();
     decoder.feed(bytesOf('$1\r\nx\r\nquit\r\n'));
     for (const args of [['GET', 'a'], ['x'], ['quit']]) {
-      assert.equal(decoder.next(), COMMAND);
+      assert.equal(decoder.next(), COMMAND_READY);
       assert.deepEqual(argumentsOf(decoder), args);
     }
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
   });
 });
 
@@ -193,9 +193,9 @@ describe('malformed input', () => {
   ];
   for (const [text, problem] of broken) {
     test(`${JSON.stringify(text)} is a protocol error, after the preceding command is decoded`, () => {
-      const before = arrayOf('PING');
+      const before = respArrayOf('PING');
       const bytes = bytesOf(before + text);
-      for (const cuts of [[], [before.length], everyByte(bytes.length)]) {
+      for (const cuts of [[], [before.length], splitsAtEveryByte(bytes.length)]) {
         const fed = feedAll(bytes, cuts, { limits: SMALL });
         assert.deepEqual(fed.commands, [['PING']]);
         assert.equal(fed.outcome, 'broken');
@@ -208,8 +208,8 @@ describe('malformed input', () => {
   test('input exactly at the limits is accepted', () => {
     const ten = 'a'.repeat(10);
     const twenty = 'b'.repeat(20);
-    const text = `${arrayOf('1', '2', '3')}${arrayOf(ten)}${arrayOf(ten, ten)}${twenty}\n${twenty}`;
-    for (const cuts of [[], everyByte(text.length)]) {
+    const text = `${respArrayOf('1', '2', '3')}${respArrayOf(ten)}${respArrayOf(ten, ten)}${twenty}\n${twenty}`;
+    for (const cuts of [[], splitsAtEveryByte(text.length)]) {
       const fed = feedAll(bytesOf(text), cuts, { limits: SMALL });
       assert.deepEqual(fed.commands, [['1', '2', '3'], [ten], [ten, ten], [twenty]]);
       assert.equal(fed.outcome, 'more');
@@ -222,13 +222,13 @@ describe('decoder memory', () => {
     const { args, bulkBytes } = DEFAULT_RESP_LIMITS;
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(`*${args}\r\n$${bulkBytes}\r\n`));
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     assert.ok(decoder.heldBytes <= 4096, `${decoder.heldBytes} bytes held`);
     assert.ok(decoder.starts.length <= 64, `room for ${decoder.starts.length} ranges`);
     for (let i = 0; i < 10; i += 1) {
       decoder.feed(new Uint8Array(1000));
-      assert.equal(decoder.next(), MORE);
+      assert.equal(decoder.next(), NEED_MORE);
       decoder.keep();
     }
     assert.ok(decoder.heldBytes <= 20_100, `${decoder.heldBytes} bytes held for 10 000`);
@@ -236,22 +236,22 @@ describe('decoder memory', () => {
 
   test('no input is buffered once a complete command has been returned', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-    decoder.feed(bytesOf(arrayOf('SET', 'a', 'v'.repeat(100_000))));
-    assert.equal(decoder.next(), COMMAND);
+    decoder.feed(bytesOf(respArrayOf('SET', 'a', 'v'.repeat(100_000))));
+    assert.equal(decoder.next(), COMMAND_READY);
     decoder.keep();
     assert.equal(decoder.heldBytes, 0);
     assert.equal(decoder.bytes.length, 0);
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     assert.equal(decoder.heldBytes, 0);
   });
 
   test('the buffer of a large command is released once the command is complete', () => {
-    const large = bytesOf(arrayOf('SET', 'a', 'v'.repeat(100_000)));
+    const large = bytesOf(respArrayOf('SET', 'a', 'v'.repeat(100_000)));
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     for (const [chunk, progress, held] of [
-      [large.slice(0, 50_000), MORE, 50_000],
-      [large.slice(50_000), COMMAND, 0],
+      [large.slice(0, 50_000), NEED_MORE, 50_000],
+      [large.slice(50_000), COMMAND_READY, 0],
     ] as const) {
       decoder.feed(chunk);
       assert.equal(decoder.next(), progress);
@@ -262,61 +262,61 @@ describe('decoder memory', () => {
 
   test('the buffer of a large command is released even if the next command has begun to arrive', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-    const large = bytesOf(arrayOf('SET', 'a', 'v'.repeat(3_000_000)));
+    const large = bytesOf(respArrayOf('SET', 'a', 'v'.repeat(3_000_000)));
     decoder.feed(large.slice(0, 2_000_000));
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     decoder.feed(large.slice(2_000_000, 2_000_001));
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     assert.ok(decoder.heldBytes <= 4_100_000);
     const tail = new Uint8Array(large.length - 2_000_001 + 4);
     tail.set(large.subarray(2_000_001));
     tail.set(bytesOf('*1\r\n'), tail.length - 4);
     decoder.feed(tail);
-    assert.equal(decoder.next(), COMMAND);
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), COMMAND_READY);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     assert.ok(decoder.heldBytes <= 65_536, `${decoder.heldBytes} bytes held for four`);
     decoder.feed(bytesOf('$4\r\nPING\r\n'));
-    assert.equal(decoder.next(), COMMAND);
+    assert.equal(decoder.next(), COMMAND_READY);
     assert.deepEqual(argumentsOf(decoder), ['PING']);
   });
 
   test('the argument offset arrays shrink after a command with 100,000 arguments', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-    decoder.feed(bytesOf(arrayOf('DEL', ...Array.from({ length: 100_000 }, () => 'k'))));
-    assert.equal(decoder.next(), COMMAND);
+    decoder.feed(bytesOf(respArrayOf('DEL', ...Array.from({ length: 100_000 }, () => 'k'))));
+    assert.equal(decoder.next(), COMMAND_READY);
     assert.equal(decoder.count, 100_001);
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     assert.ok(decoder.starts.length <= 4096, `room for ${decoder.starts.length} ranges`);
     assert.equal(decoder.ends.length, decoder.starts.length);
     decoder.feed(bytesOf('ping\r\n*5'));
-    assert.equal(decoder.next(), COMMAND);
+    assert.equal(decoder.next(), COMMAND_READY);
     assert.deepEqual(argumentsOf(decoder), ['ping']);
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     decoder.feed(bytesOf('x'));
-    assert.equal(decoder.next(), BROKEN);
+    assert.equal(decoder.next(), PROTOCOL_ERROR);
   });
 });
 
 describe('a rewound command', () => {
-  const [first, second] = [arrayOf('SET', 'k', 'value'), arrayOf('GET', 'k')];
+  const [first, second] = [respArrayOf('SET', 'k', 'value'), respArrayOf('GET', 'k')];
 
   test('is returned again after each rewind, ahead of input that arrives meanwhile', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(bytesOf(first + second.slice(0, 5)));
     for (const chunk of ['', second.slice(5), first]) {
-      assert.equal(decoder.next(), COMMAND);
+      assert.equal(decoder.next(), COMMAND_READY);
       assert.deepEqual(argumentsOf(decoder), ['SET', 'k', 'value']);
       decoder.rewind();
       decoder.keep();
       if (chunk !== '') decoder.feed(bytesOf(chunk));
     }
     const rest: (readonly string[])[] = [];
-    while (decoder.next() === COMMAND) rest.push(argumentsOf(decoder));
+    while (decoder.next() === COMMAND_READY) rest.push(argumentsOf(decoder));
     assert.deepEqual(rest, [
       ['SET', 'k', 'value'],
       ['GET', 'k'],
@@ -326,14 +326,14 @@ describe('a rewound command', () => {
 
   test('stays buffered until it has been returned again, and is then released', () => {
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-    const large = arrayOf('SET', 'k', 'v'.repeat(100_000));
+    const large = respArrayOf('SET', 'k', 'v'.repeat(100_000));
     decoder.feed(bytesOf(large));
-    assert.equal(decoder.next(), COMMAND);
+    assert.equal(decoder.next(), COMMAND_READY);
     decoder.rewind();
     decoder.keep();
     assert.ok(decoder.heldBytes >= large.length && decoder.heldBytes <= 2 * large.length);
-    assert.equal(decoder.next(), COMMAND);
-    assert.equal(decoder.next(), MORE);
+    assert.equal(decoder.next(), COMMAND_READY);
+    assert.equal(decoder.next(), NEED_MORE);
     decoder.keep();
     assert.equal(decoder.heldBytes, 0);
   });

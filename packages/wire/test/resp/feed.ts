@@ -4,75 +4,80 @@
  * number of bytes fed.
  */
 import assert from 'node:assert/strict';
-import { BROKEN, COMMAND, MORE, RespDecoder } from '@torc/wire/resp/decoder';
-import { KeyScout } from '@torc/wire/resp/key-scout';
+import { PROTOCOL_ERROR, COMMAND_READY, NEED_MORE, RespDecoder } from '@torc/wire/resp/decoder';
+import { LookAheadParser } from '@torc/wire/resp/look-ahead-parser';
 import { DEFAULT_RESP_LIMITS, type RespLimits } from '@torc/wire/resp/limits';
 
 /** The byte that overwrites released chunks. A line feed is the most disruptive choice, because it ends lines. */
 const GARBAGE = 0x0a;
 
-export interface Fed {
+export interface FeedResult {
   /** Arguments as latin1: one character a byte. */
   readonly commands: (readonly string[])[];
   outcome: 'more' | 'broken';
   problem: string;
   /** The largest number of bytes that the decoder buffered between chunks. */
-  mostHeldBytes: number;
+  maxHeldBytes: number;
 }
 
-export interface Feeding {
+export interface FeedOptions {
   readonly limits?: RespLimits;
   /** Whether to pause after this command: call the decoder's `keep`, and then continue without a new chunk. */
   readonly parks?: (command: number) => boolean;
   /** Whether to rewind this command and decode it again. With `later`, the decoder's `keep` is called in between. */
   readonly rewinds?: (command: number) => 'not' | 'at once' | 'later';
   /**
-   * Whether to look ahead before this command. With `elsewhere, too`, the `KeyScout` then scans another connection's
-   * input.
+   * Whether to look ahead before this command. With `elsewhere, too`, the `LookAheadParser` then scans another
+   * connection's input.
    */
   readonly scouts?: (command: number) => 'not' | 'here' | 'elsewhere, too';
 }
 
-const ELSEWHERE = bytesOf(arrayOf('SET', 'other', 'x').repeat(3));
+const ELSEWHERE = bytesOf(respArrayOf('SET', 'other', 'x').repeat(3));
 
 /** Shared by all decoders, as in the server. */
-const scout = new KeyScout();
+const scout = new LookAheadParser();
 
 /** Feeds `input`, split at the ascending offsets `cuts`. Equal offsets give empty chunks. Stops at a protocol error. */
-export function feedAll(input: Uint8Array, cuts: readonly number[], feeding: Feeding = {}): Fed {
+export function feedAll(input: Uint8Array, cuts: readonly number[], feeding: FeedOptions = {}): FeedResult {
   const decoder = new RespDecoder(feeding.limits ?? DEFAULT_RESP_LIMITS);
-  const fed: Fed = { commands: [], outcome: 'more', problem: '', mostHeldBytes: 0 };
+  const fed: FeedResult = { commands: [], outcome: 'more', problem: '', maxHeldBytes: 0 };
   let from = 0;
   for (let i = 0; i <= cuts.length && fed.outcome === 'more'; i += 1) {
     const to = cuts[i] ?? input.length;
     const chunk = input.slice(from, to);
     decoder.feed(chunk);
     drain(decoder, chunk, fed, feeding);
-    fed.mostHeldBytes = Math.max(fed.mostHeldBytes, decoder.heldBytes);
+    fed.maxHeldBytes = Math.max(fed.maxHeldBytes, decoder.heldBytes);
     from = to;
     assert.ok(fed.commands.length * 2 <= to, 'no command has less than two bytes');
   }
   return fed;
 }
 
-function drain(decoder: RespDecoder, chunk: Uint8Array, fed: Fed, { parks, rewinds, scouts }: Feeding): void {
+function drain(
+  decoder: RespDecoder,
+  chunk: Uint8Array,
+  fed: FeedResult,
+  { parks, rewinds, scouts }: FeedOptions,
+): void {
   for (;;) {
     const looks = scouts?.(fed.commands.length) ?? 'not';
-    if (looks !== 'not') decoder.scout(scout);
+    if (looks !== 'not') decoder.lookAhead(scout);
     if (looks === 'elsewhere, too') scout.scan(ELSEWHERE, 0, ELSEWHERE.length, DEFAULT_RESP_LIMITS);
     const progress = decoder.next();
-    if (progress === BROKEN) {
+    if (progress === PROTOCOL_ERROR) {
       fed.outcome = 'broken';
       fed.problem = decoder.problem;
       return;
     }
-    if (progress === MORE) break;
+    if (progress === NEED_MORE) break;
     fed.commands.push(argumentsOf(decoder));
     const rewind = rewinds?.(fed.commands.length - 1) ?? 'not';
     if (rewind !== 'not') {
       decoder.rewind();
       if (rewind === 'later') keep(decoder, chunk);
-      assert.equal(decoder.next(), COMMAND, 'a command that was taken back comes again');
+      assert.equal(decoder.next(), COMMAND_READY, 'a command that was taken back comes again');
       assert.deepEqual(argumentsOf(decoder), fed.commands.at(-1));
     }
     if (parks?.(fed.commands.length - 1) !== true) continue;
@@ -101,11 +106,11 @@ export function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text, 'latin1'));
 }
 
-export function arrayOf(...args: readonly string[]): string {
+export function respArrayOf(...args: readonly string[]): string {
   return `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`;
 }
 
 /** Returns the split offsets that divide an input into single bytes. */
-export function everyByte(length: number): readonly number[] {
+export function splitsAtEveryByte(length: number): readonly number[] {
   return Array.from({ length: Math.max(0, length - 1) }, (_, i) => i + 1);
 }

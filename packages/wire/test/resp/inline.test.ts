@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { splitInline } from '@torc/wire/resp/inline';
 import { bytesOf, latin1 } from './feed.ts';
-import { wordsOf } from './reference-decoder.ts';
+import { referenceSplitInline } from './reference-decoder.ts';
 
 const NOT_BALANCED = undefined;
 
@@ -79,7 +79,7 @@ for (const [name, rows] of Object.entries({ BLANKS, DOUBLE, SINGLE, BARE })) {
       test(`${JSON.stringify(line)} ${words ? `gives ${JSON.stringify(words)}` : 'has unbalanced quotes'}`, () => {
         assert.deepEqual(split(line), words);
         // Check the reference decoder against the same cases.
-        assert.deepEqual(wordsOf(line.replace(/\r$/, '')), words);
+        assert.deepEqual(referenceSplitInline(line.replace(/\r$/, '')), words);
       });
     }
   });

@@ -5,7 +5,7 @@
 import type { RespLimits } from '@torc/wire/resp/limits';
 
 /** The result of decoding an input. Strings are latin1, with one character per byte. */
-export interface Meaning {
+export interface ReferenceResult {
   readonly commands: readonly (readonly string[])[];
   /** `more` if the input ends within or between commands, and `broken` if it has a protocol error. */
   readonly outcome: 'more' | 'broken';
@@ -13,7 +13,7 @@ export interface Meaning {
 
 type Step = { readonly args: readonly string[]; readonly next: number } | 'more' | 'broken';
 
-export function meaningOf(input: string, limits: RespLimits): Meaning {
+export function referenceDecode(input: string, limits: RespLimits): ReferenceResult {
   const commands: (readonly string[])[] = [];
   for (let at = 0; at < input.length; ) {
     const step = input[at] === '*' ? arrayAt(input, at, limits) : inlineAt(input, at, limits);
@@ -55,7 +55,7 @@ function inlineAt(input: string, begin: number, limits: RespLimits): Step {
   const end = input.indexOf('\n', begin);
   if ((end < 0 ? input.length : end) - begin > limits.inlineBytes) return 'broken';
   if (end < 0) return 'more';
-  const args = wordsOf(input.slice(begin, end).replace(/\r$/, ''));
+  const args = referenceSplitInline(input.slice(begin, end).replace(/\r$/, ''));
   return args === undefined ? 'broken' : { args, next: end + 1 };
 }
 
@@ -64,7 +64,7 @@ function inlineAt(input: string, begin: number, limits: RespLimits): Step {
  */
 const WORD = /([^ \t\r"']*)(?:"((?:\\[^]|[^"\\])*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[ \t\r]|$)/y;
 
-export function wordsOf(line: string): readonly string[] | undefined {
+export function referenceSplitInline(line: string): readonly string[] | undefined {
   const words: string[] = [];
   for (let at = blankEnd(line, 0); at < line.length; ) {
     const word = matchAt(WORD, line, at);

@@ -5,8 +5,8 @@ import { pathToFileURL } from 'node:url';
 import { versionOf } from '../../machine.ts';
 import { NODE_NAMES } from '../../ring.ts';
 import { freePorts, type ServerProcess, startServer } from '../../server-process.ts';
-import { cqlLanes, createTable, reachesAllReplicas } from '../cql-lane.ts';
-import { type Contender, hasThreeNodes, until } from './contender.ts';
+import { openCqlConnection, createTable, reachesAllReplicas } from '../cql-connection.ts';
+import { type Contender, hasThreeNodes, waitUntil } from './contender.ts';
 
 /** Packages that Cassandra uses and Java 17 does not open by default. */
 const OPENED = [
@@ -46,8 +46,8 @@ export const cassandra: Contender = {
       }),
     );
     await createTable(ports[0] as number);
-    for (const port of ports) await until('each Cassandra node reaches the others', () => reachesAllReplicas(port));
-    return { servers, ports, open: cqlLanes };
+    for (const port of ports) await waitUntil('each Cassandra node reaches the others', () => reachesAllReplicas(port));
+    return { servers, ports, open: openCqlConnection };
   },
 };
 

@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../../root.ts';
-import { mainFileOf, nodeNames, ringPrograms } from '../../ring.ts';
+import { mainFileOf, nodeNames, ringNodeCommands } from '../../ring.ts';
 import type { Contender } from './contender.ts';
 import { startRing, torc } from './torc.ts';
 
@@ -20,7 +20,7 @@ export const earlier: Contender = {
     return { missing: `git finds no commit ${commit} here; run git fetch --unshallow, or name another with --commit` };
   },
   start: async (folder, { commit }, nodes) =>
-    startRing(await ringPrograms(folder, mainFileOf(worktreeOf(hashOf(commit))), [], nodeNames(nodes))),
+    startRing(await ringNodeCommands(folder, mainFileOf(worktreeOf(hashOf(commit))), [], nodeNames(nodes))),
 };
 
 /** Returns the commit's hash, or an empty string if there is no such commit. */

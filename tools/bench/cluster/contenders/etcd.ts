@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { versionOf } from '../../machine.ts';
 import { NODE_NAMES } from '../../ring.ts';
 import { freePorts, startServer } from '../../server-process.ts';
-import { etcdLanes } from '../etcd-lane.ts';
-import { type Contender, hasThreeNodes, until } from './contender.ts';
+import { openEtcdConnection } from '../etcd-connection.ts';
+import { type Contender, hasThreeNodes, waitUntil } from './contender.ts';
 
 export const etcd: Contender = {
   meaning: 'the defaults, over gRPC: durable puts, linearizable gets, each a call of its own',
@@ -39,13 +39,13 @@ export const etcd: Contender = {
         return startServer({ file: 'etcd', args, ready: /serving client traffic/, port });
       }),
     );
-    return { servers, ports, open: etcdLanes, keysByLeader: (keys) => keysByLeader(ports, keys) };
+    return { servers, ports, open: openEtcdConnection, keysByLeader: (keys) => keysByLeader(ports, keys) };
   },
 };
 
 async function keysByLeader(ports: readonly number[], keys: readonly number[]): Promise<(readonly number[])[]> {
   let leader = -1;
-  await until('etcd has a leader', async () => {
+  await waitUntil('etcd has a leader', async () => {
     const pages = await Promise.all(ports.map(async (port) => (await fetch(`${urlOf(port)}/metrics`)).text()));
     leader = pages.findIndex((page) => page.includes('\netcd_server_is_leader 1'));
     return leader >= 0;

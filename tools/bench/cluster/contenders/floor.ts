@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import { freePorts, startServer } from '../../server-process.ts';
 import { VALUE_BYTES } from '../load.ts';
-import { respLanes } from '../resp-lane.ts';
+import { respConnectionOpener } from '../resp-connection.ts';
 import type { Contender } from './contender.ts';
 
 const SERVER = join(import.meta.dirname, '..', 'floor', 'floor-server.ts');
@@ -26,6 +26,6 @@ export const floor: Contender = {
         return startServer({ file: process.execPath, args, ready: /^floor ready/m, port });
       }),
     );
-    return { servers, ports, open: respLanes(false), isPlainResp: true };
+    return { servers, ports, open: respConnectionOpener(false), isPlainResp: true };
   },
 };

@@ -2,15 +2,15 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { findServer, type Product } from '../../redis-programs.ts';
+import { findServer, type RedisProduct } from '../../redis-programs.ts';
 import { NODE_NAMES } from '../../ring.ts';
 import { freePort, type ServerProcess, startServer } from '../../server-process.ts';
-import { respLanes } from '../resp-lane.ts';
-import { type Cluster, type Contender, hasThreeNodes, until } from './contender.ts';
+import { respConnectionOpener } from '../resp-connection.ts';
+import { type Cluster, type Contender, hasThreeNodes, waitUntil } from './contender.ts';
 
 const DURABLE = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', '', '--auto-aof-rewrite-percentage', '0'];
 
-export function withTwoReplicas(product: Product): Contender {
+export function replicatedRedisContender(product: RedisProduct): Contender {
   return {
     meaning: `${product}-server, appendfsync always, one WAIT 1 after each pipeline of SETs; all clients at the master`,
     warmOperations: 1000,
@@ -31,9 +31,9 @@ export async function startWithTwoReplicas(folder: string, file: string): Promis
   }
   const { port } = servers[0] as ServerProcess;
   const client = new Redis({ host: '127.0.0.1', port });
-  await until(`the replicas of ${file} are online`, async () => {
+  await waitUntil(`the replicas of ${file} are online`, async () => {
     const info = await client.info('replication');
     return info.match(/state=online/g)?.length === servers.length - 1;
   }).finally(() => client.disconnect());
-  return { servers, ports: [port], open: respLanes(true) };
+  return { servers, ports: [port], open: respConnectionOpener(true) };
 }

@@ -7,11 +7,11 @@ import type { Contender } from './contender.ts';
 import { earlier } from './earlier.ts';
 import { etcd } from './etcd.ts';
 import { floor } from './floor.ts';
-import { withTwoReplicas } from './redis.ts';
+import { replicatedRedisContender } from './redis.ts';
 import { torcPeerTls, torcTls } from './torc-tls.ts';
 import { torc } from './torc.ts';
 
-export const clusterNames = [
+export const contenderNames = [
   'torc',
   'torc-peer-tls',
   'torc-tls',
@@ -23,15 +23,15 @@ export const clusterNames = [
   'earlier',
 ] as const;
 
-export type ClusterName = (typeof clusterNames)[number];
+export type ContenderName = (typeof contenderNames)[number];
 
-export const contenders: Readonly<Record<ClusterName, Contender>> = {
+export const contenders: Readonly<Record<ContenderName, Contender>> = {
   torc,
   'torc-peer-tls': torcPeerTls,
   'torc-tls': torcTls,
   floor,
-  'redis-wait': withTwoReplicas('redis'),
-  'valkey-wait': withTwoReplicas('valkey'),
+  'redis-wait': replicatedRedisContender('redis'),
+  'valkey-wait': replicatedRedisContender('valkey'),
   etcd,
   cassandra,
   earlier,

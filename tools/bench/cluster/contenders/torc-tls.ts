@@ -1,9 +1,9 @@
 /** Runs a Torc ring from this checkout with TLS, either only between its nodes or also for its clients. */
 import { readFileSync } from 'node:fs';
 import { makeCertificates } from '../../certificates.ts';
-import { NODE_NAMES, profileFlags, ringPrograms } from '../../ring.ts';
+import { NODE_NAMES, profileFlags, ringNodeCommands } from '../../ring.ts';
 import { freePorts } from '../../server-process.ts';
-import { respLanes } from '../resp-lane.ts';
+import { respConnectionOpener } from '../resp-connection.ts';
 import { type Cluster, type Contender, type ContenderOptions, hasThreeNodes } from './contender.ts';
 import { startRing, torc } from './torc.ts';
 
@@ -23,7 +23,7 @@ export const torcTls: Contender = {
 
 async function startTlsRing(folder: string, options: ContenderOptions, forClients: boolean): Promise<Cluster> {
   const certificates = makeCertificates(folder, NODE_NAMES);
-  const programs = await ringPrograms(folder, options.torcMain, profileFlags(options.profileFolder));
+  const programs = await ringNodeCommands(folder, options.torcMain, profileFlags(options.profileFolder));
   const tlsPorts = await freePorts(NODE_NAMES.length);
   const ring = await startRing(
     programs.map((program, at) => {
@@ -39,5 +39,10 @@ async function startTlsRing(folder: string, options: ContenderOptions, forClient
   // If clients use TLS, send the load to the TLS ports. The leader of each key is still looked up through the plaintext
   // ports. That works because the lookup identifies nodes by their index, which is the same in both port lists.
   if (!forClients) return ring;
-  return { ...ring, ports: tlsPorts, open: respLanes(false, readFileSync(certificates.caFile)), isPlainResp: false };
+  return {
+    ...ring,
+    ports: tlsPorts,
+    open: respConnectionOpener(false, readFileSync(certificates.caFile)),
+    isPlainResp: false,
+  };
 }

@@ -1,9 +1,9 @@
 /** Runs a Torc ring from this checkout in the cluster benchmark. */
-import { nodeNames, profileFlags, ringPrograms } from '../../ring.ts';
+import { nodeNames, profileFlags, ringNodeCommands } from '../../ring.ts';
 import { type Program, startServer } from '../../server-process.ts';
-import { nameOf } from '../lane.ts';
+import { keyNameOf } from '../load-connection.ts';
 import { keysByLeader } from '../leaders.ts';
-import { respLanes } from '../resp-lane.ts';
+import { respConnectionOpener } from '../resp-connection.ts';
 import type { Cluster, Contender } from './contender.ts';
 
 export const torc: Contender = {
@@ -12,7 +12,7 @@ export const torc: Contender = {
   takesPartIn: () => true,
   find: () => ({ software: `Node ${process.version}` }),
   start: async (folder, { torcMain, profileFolder }, nodes) =>
-    startRing(await ringPrograms(folder, torcMain, profileFlags(profileFolder), nodeNames(nodes))),
+    startRing(await ringNodeCommands(folder, torcMain, profileFlags(profileFolder), nodeNames(nodes))),
 };
 
 export async function startRing(programs: readonly Program[]): Promise<Cluster> {
@@ -21,8 +21,8 @@ export async function startRing(programs: readonly Program[]): Promise<Cluster> 
   return {
     servers,
     ports,
-    open: respLanes(false),
+    open: respConnectionOpener(false),
     isPlainResp: true,
-    keysByLeader: (keys) => keysByLeader(ports, keys.map(nameOf)),
+    keysByLeader: (keys) => keysByLeader(ports, keys.map(keyNameOf)),
   };
 }

@@ -6,9 +6,9 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { nameOf } from '../lane.ts';
-import { Pipeline } from '../resp-lane.ts';
-import { FloorNode } from './floor-node.ts';
+import { keyNameOf } from '../load-connection.ts';
+import { Pipeline } from '../resp-connection.ts';
+import { BaselineNode } from './floor-node.ts';
 
 const NODES = 5;
 const VALUE_BYTES = 100;
@@ -42,7 +42,7 @@ class FakeLog {
   }
 }
 
-/** A cluster of `FloorNode`s on fake sockets, with one client connected to node 0. */
+/** A cluster of `BaselineNode`s on fake sockets, with one client connected to node 0. */
 class Floor {
   readonly client = new FakeSocket();
   readonly logs = Array.from({ length: NODES }, () => new FakeLog());
@@ -50,7 +50,7 @@ class Floor {
 
   constructor() {
     for (const [index, log] of this.logs.entries()) {
-      const node = new FloorNode(log, VALUE_BYTES);
+      const node = new BaselineNode(log, VALUE_BYTES);
       for (let step = 1; step < NODES; step += 1)
         node.addPeer(this.#socket(index, (index + step) % NODES) as unknown as Socket);
       if (index === 0) node.addClient(this.client as unknown as Socket);
@@ -79,14 +79,14 @@ test('the baseline answers a SET only after two nodes have synced it, and stores
   let heldBack = 0;
   for (let key = 0; key < 8; key += 1) {
     const floor = new Floor();
-    const copies = (): number => floor.logs.filter(({ synced }) => synced.includes(nameOf(key))).length;
+    const replicaCount = (): number => floor.logs.filter(({ synced }) => synced.includes(keyNameOf(key))).length;
     floor.client.receive(new Pipeline('SET', 1, VALUE_BYTES, false).requestFor([key]));
     await floor.deliver((from, to) => from === 0 || to === 0);
-    assert.equal(floor.client.written.toString(), copies() >= 2 ? '+OK\r\n' : '');
-    if (copies() < 2) heldBack += 1;
+    assert.equal(floor.client.written.toString(), replicaCount() >= 2 ? '+OK\r\n' : '');
+    if (replicaCount() < 2) heldBack += 1;
     await floor.deliver(() => true);
     assert.equal(floor.client.written.toString(), '+OK\r\n');
-    assert.equal(copies(), 3);
+    assert.equal(replicaCount(), 3);
   }
   assert.ok(heldBack > 0, 'no key had a leader that was cut off from both followers');
 });

@@ -17,8 +17,8 @@
  */
 import type { Socket } from 'node:net';
 import { commandEnd, isGet, isSet, keyHash, keyStart, OK, UNKNOWN_COMMAND } from './commands.ts';
-import type { Log } from './log.ts';
-import { Outbox } from './outbox.ts';
+import type { CommitLog } from './log.ts';
+import { OutputBuffer } from './output-buffer.ts';
 
 const FORWARD = 0;
 const REPLY = 1;
@@ -30,7 +30,7 @@ const APPEND = 2;
 const ACK = 3;
 
 interface Peer {
-  readonly outbox: Outbox;
+  readonly outbox: OutputBuffer;
   /** Commands that were forwarded to this peer and await its reply, oldest first. */
   readonly forwarded: Request[];
   /** Number of replicated writes received from this peer that are not yet synced to the local disk. */
@@ -40,13 +40,13 @@ interface Peer {
 }
 
 interface Request {
-  readonly client: { readonly outbox: Outbox; readonly requests: Request[] };
+  readonly client: { readonly outbox: OutputBuffer; readonly requests: Request[] };
   /** The reply, buffered here if it arrives before the replies to the client's earlier commands. */
   reply: Buffer | undefined;
 }
 
-export class FloorNode {
-  readonly #log: Pick<Log, 'append' | 'sync'>;
+export class BaselineNode {
+  readonly #log: Pick<CommitLog, 'append' | 'sync'>;
   /** The other nodes in ring order, beginning with this node's two followers. */
   readonly #peers: Peer[] = [];
   readonly #getReply: Buffer;
@@ -56,12 +56,12 @@ export class FloorNode {
    * a SET's reply. A reply is sent when the number of SETs that this node has committed reaches its `appended`.
    */
   readonly #held: { readonly to: Peer; readonly reply: Buffer; readonly appended: number }[] = [];
-  readonly #unflushed: Outbox[] = [];
+  readonly #unflushed: OutputBuffer[] = [];
   #appended = 0;
   #synced = 0;
   #isTurnEndScheduled = false;
 
-  constructor(log: Pick<Log, 'append' | 'sync'>, valueBytes: number) {
+  constructor(log: Pick<CommitLog, 'append' | 'sync'>, valueBytes: number) {
     this.#log = log;
     this.#getReply = Buffer.from(`$${valueBytes}\r\n${'x'.repeat(valueBytes)}\r\n`);
     this.#valueStart = this.#getReply.indexOf('x');
@@ -124,8 +124,8 @@ export class FloorNode {
     }
   }
 
-  #outboxOf(socket: Socket): Outbox {
-    return new Outbox(socket, (outbox) => {
+  #outboxOf(socket: Socket): OutputBuffer {
+    return new OutputBuffer(socket, (outbox) => {
       this.#unflushed.push(outbox);
       this.#scheduleTurnEnd();
     });

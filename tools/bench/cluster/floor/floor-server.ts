@@ -6,8 +6,8 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FloorNode } from './floor-node.ts';
-import { Log } from './log.ts';
+import { BaselineNode } from './floor-node.ts';
+import { CommitLog } from './log.ts';
 
 const HOST = '127.0.0.1';
 const RETRY_MS = 50;
@@ -39,6 +39,6 @@ createServer((socket) => {
   socket.once('readable', () => onAccepted.get((socket.read(1) as Buffer).readUInt8())?.(socket));
 }).listen(peerPorts[index], HOST);
 
-const node = new FloorNode(new Log(logFile), valueBytes);
+const node = new BaselineNode(new CommitLog(logFile), valueBytes);
 for (const socket of await Promise.all(links)) node.addPeer(socket);
 createServer((socket) => node.addClient(socket)).listen(clientPort, HOST, () => process.stdout.write('floor ready\n'));

@@ -12,7 +12,7 @@ const FILE_BYTES = 16 * 1024 * 1024;
  */
 const PAGE_BYTES = 4096;
 
-export class Log {
+export class CommitLog {
   readonly #fd: number;
   #batch = Buffer.allocUnsafeSlow(256 * 1024);
   #used = 0;

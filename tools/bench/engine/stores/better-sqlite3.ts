@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import Database, { type Statement } from 'better-sqlite3';
 import { DataSet, keyBytes } from '../data.ts';
-import type { BenchStore, FillWay, GetWay, OpenOptions, PutWay, ScanWay } from '../store.ts';
+import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
 
 export function openSqlite(options: OpenOptions): BenchStore {
   mkdirSync(options.folder, { recursive: true });
@@ -20,10 +20,10 @@ export function openSqlite(options: OpenOptions): BenchStore {
 
 class SqliteStore implements BenchStore {
   readonly name = 'better-sqlite3';
-  readonly fills: readonly FillWay[];
-  readonly puts: readonly PutWay[];
-  readonly gets: readonly GetWay[];
-  readonly scans: readonly ScanWay[];
+  readonly fills: readonly BatchWriteMethod[];
+  readonly puts: readonly PutMethod[];
+  readonly gets: readonly GetMethod[];
+  readonly scans: readonly ScanMethod[];
   readonly #database: Database;
   readonly #data: DataSet;
   readonly #insert: Statement;

@@ -4,7 +4,7 @@
  */
 import { ClassicLevel } from 'classic-level';
 import { DataSet, keyBytes } from '../data.ts';
-import type { BenchStore, FillWay, GetWay, OpenOptions, PutWay, ScanWay } from '../store.ts';
+import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
 
 const durable = { sync: true };
 const scanPage = 1000;
@@ -22,10 +22,10 @@ export async function openClassicLevel(options: OpenOptions): Promise<BenchStore
 
 class LevelStore implements BenchStore {
   readonly name = 'classic-level';
-  readonly fills: readonly FillWay[];
-  readonly puts: readonly PutWay[];
-  readonly gets: readonly GetWay[];
-  readonly scans: readonly ScanWay[];
+  readonly fills: readonly BatchWriteMethod[];
+  readonly puts: readonly PutMethod[];
+  readonly gets: readonly GetMethod[];
+  readonly scans: readonly ScanMethod[];
   readonly #level: ClassicLevel<Uint8Array, Uint8Array>;
   readonly #data: DataSet;
   readonly #key = Buffer.alloc(keyBytes);

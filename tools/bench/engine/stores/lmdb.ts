@@ -5,7 +5,7 @@
  */
 import { open, type RootDatabase } from 'lmdb';
 import { DataSet, keyBytes } from '../data.ts';
-import type { BenchStore, FillWay, GetWay, OpenOptions, PutWay, ScanWay } from '../store.ts';
+import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
 
@@ -23,10 +23,10 @@ export function openLmdb(options: OpenOptions): BenchStore {
 
 class LmdbStore implements BenchStore {
   readonly name = 'lmdb';
-  readonly fills: readonly FillWay[];
-  readonly puts: readonly PutWay[];
-  readonly gets: readonly GetWay[];
-  readonly scans: readonly ScanWay[];
+  readonly fills: readonly BatchWriteMethod[];
+  readonly puts: readonly PutMethod[];
+  readonly gets: readonly GetMethod[];
+  readonly scans: readonly ScanMethod[];
   readonly #database: Database;
   readonly #data: DataSet;
   readonly #key = Buffer.alloc(keyBytes);

@@ -5,7 +5,7 @@ export const storeNames = ['torc', 'classic-level', 'lmdb', 'better-sqlite3'] as
 
 export type StoreName = (typeof storeNames)[number];
 
-export const storeMeaning: Readonly<Record<StoreName, string>> = {
+export const storeDescriptions: Readonly<Record<StoreName, string>> = {
   torc: 'a Torc node composed in the process, with its defaults: every write with clock and stamp, as over RESP',
   'classic-level': 'LevelDB, Snappy on, durable writes with sync',
   lmdb: 'LMDB, durable commits, no compression',

@@ -1,7 +1,7 @@
 /** Maps the benchmark's memory budget to Torc's options. */
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 
-export interface TorcMemory {
+export interface TorcMemoryOptions {
   /** The engine's total budget for memtables and caches. */
   readonly memoryBytes: number;
   /** The size of one memtable. Memtables count towards `memoryBytes`. */
@@ -19,7 +19,7 @@ const { memoryBytes: usualMemory, memtableBytes: usualMemtable } = DEFAULT_NODE_
  * - For a small cache, Torc's total memory is `cacheBytes` plus three memtables of 4 MiB. The memtables are extra for
  *   parity with LevelDB, whose write buffers do not count towards its cache size.
  */
-export function torcCache(cacheBytes: number): TorcMemory {
+export function memoryOptionsForCache(cacheBytes: number): TorcMemoryOptions {
   if (cacheBytes >= smallBudget) {
     return { memoryBytes: Math.max(usualMemory, cacheBytes), memtableBytes: usualMemtable };
   }
@@ -28,11 +28,11 @@ export function torcCache(cacheBytes: number): TorcMemory {
 }
 
 /** Returns the options for a total budget. Memtables take a small part of it, and the cache the rest. */
-export function torcMemory(budgetBytes: number): TorcMemory {
+export function memoryOptionsForBudget(budgetBytes: number): TorcMemoryOptions {
   const memtableBytes = Math.max(256 * 1024, Math.floor(budgetBytes / 16));
   return { memoryBytes: budgetBytes, memtableBytes: Math.min(usualMemtable, memtableBytes) };
 }
 
-export function torcOptions(memory: TorcMemory): NodeOptions {
+export function torcOptions(memory: TorcMemoryOptions): NodeOptions {
   return { ...DEFAULT_NODE_OPTIONS, engine: { ...DEFAULT_NODE_OPTIONS.engine, ...memory } };
 }

@@ -7,11 +7,11 @@
  *
  * Reads are synchronous, even from disk. Their values are verified without being copied.
  */
-import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { compose } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
-import type { ScanPlace } from '@torc/node/store/record-walk';
+import type { ScanResumePoint } from '@torc/node/store/record-walk';
 import { NextVersion, ReadView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
@@ -22,10 +22,10 @@ import { SystemRandom } from '@torc/server/ports/random-system';
 import { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { scanValues } from '@torc/testkit/scan-values';
-import { SCOUT_COMMANDS } from '@torc/wire/resp/key-scout';
+import { MAX_LOOK_AHEAD_COMMANDS } from '@torc/wire/resp/look-ahead-parser';
 import { DataSet, keyBytes } from '../data.ts';
-import type { BenchStore, FillWay, GetWay, OpenOptions, PutWay, ScanWay } from '../store.ts';
-import { torcCache, torcMemory, torcOptions } from './torc-options.ts';
+import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
+import { memoryOptionsForCache, memoryOptionsForBudget, torcOptions } from './torc-options.ts';
 
 const db = 0;
 
@@ -36,13 +36,13 @@ const db = 0;
 const commitBytes = 256 * 1024;
 
 /** How many upcoming keys to prefetch. It equals the number that Torc's server prefetches from a client's pipeline. */
-const keysAhead = SCOUT_COMMANDS - 1;
+const keysAhead = MAX_LOOK_AHEAD_COMMANDS - 1;
 
 const NONE = new Uint32Array(0);
 
 export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   const lock = await DirectoryLock.acquire(options.folder);
-  const disk = new FsDisk(options.folder, lock.tenure.require);
+  const disk = new FsDisk(options.folder, lock.lockGuard.require);
   const clock = new SystemClock();
   const durability = new Durability();
   // Flushes and compactions run in one worker thread, as they do in a Torc server.
@@ -52,11 +52,15 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   // does, so that the thread's startup is not measured as an event-loop stall.
   if (options.holdsAll === true) executor.warm();
   const files = { disk, compressor: new NativeCompressor(), executor };
-  const ports = { clock, random: new SystemRandom(), probe: SILENT_PROBE, ...files };
+  const ports = { clock, random: new SystemRandom(), probe: NO_OP_PROBE, ...files };
   const node = await compose(
     ports,
     durability,
-    torcOptions(options.holdsAll === true ? torcMemory(options.budgetBytes) : torcCache(options.budgetBytes)),
+    torcOptions(
+      options.holdsAll === true
+        ? memoryOptionsForBudget(options.budgetBytes)
+        : memoryOptionsForCache(options.budgetBytes),
+    ),
   );
   const release = async (): Promise<void> => {
     await executor.close();
@@ -105,10 +109,10 @@ class Durability implements NodeListener {
 
 class TorcStore implements BenchStore {
   readonly name = 'torc';
-  readonly fills: readonly FillWay[];
-  readonly puts: readonly PutWay[];
-  readonly gets: readonly GetWay[];
-  readonly scans: readonly ScanWay[];
+  readonly fills: readonly BatchWriteMethod[];
+  readonly puts: readonly PutMethod[];
+  readonly gets: readonly GetMethod[];
+  readonly scans: readonly ScanMethod[];
   readonly #node: TorcNode;
   readonly #durability: Durability;
   readonly #data: DataSet;
@@ -176,7 +180,7 @@ class TorcStore implements BenchStore {
     let batch = 0;
     for (let i = start; i < end; i += 1) {
       const number = numbers[i] as number;
-      if (!node.turnWork.mayGoOn(this.#value.length)) await node.engine.pause();
+      if (!node.turnBudget.mayGoOn(this.#value.length)) await node.engine.pause();
       batch = this.#tryWrite(number)
         ? node.engine.openBatch
         : await this.#writeLoaded(number, numbers.subarray(i + 1, end));
@@ -212,7 +216,7 @@ class TorcStore implements BenchStore {
   #keyOf(number: number): EngineKey {
     const key = new Uint8Array(keyBytes);
     this.#data.writeKey(number, key, 0);
-    return new EngineKey().aim(db, key, 0, keyBytes);
+    return new EngineKey().pointAt(db, key, 0, keyBytes);
   }
 
   #getAll(numbers: Uint32Array, start: number, end: number): void {
@@ -226,10 +230,10 @@ class TorcStore implements BenchStore {
     const pageKeys = 1000;
     const data = this.#data;
     let count = 0;
-    let place: ScanPlace | undefined;
+    let place: ScanResumePoint | undefined;
     do {
-      const most = Math.min(pageKeys, limit - count);
-      place = await scanValues(this.#node, db, place, most, (key, start, end, value, from, to) => {
+      const maxKeys = Math.min(pageKeys, limit - count);
+      place = await scanValues(this.#node, db, place, maxKeys, (key, start, end, value, from, to) => {
         data.checkPair(key, start, end, value, from, to);
         count += 1;
       });

@@ -13,26 +13,26 @@ import { DATABASE_COUNT, type DatabaseMap } from '../database-map.ts';
 import { ImportError } from '../import-error.ts';
 import type { KeyFilter } from '../key-filter.ts';
 import type { KeyWriter } from '../key-writer.ts';
-import type { Tally } from '../tally.ts';
-import { RequestPump } from '../target/request-pump.ts';
+import type { ImportTally } from '../tally.ts';
+import { RequestPipeline } from '../target/request-pipeline.ts';
 import type { TargetDatabases } from '../target/target-databases.ts';
-import type { Target } from '../target/target.ts';
-import { type Change, planChanges, type SourceKey, wordOf } from './change-plan.ts';
-import { KeyDumps } from './key-dumps.ts';
-import type { SourceControl } from './source-control.ts';
+import type { ImportTarget } from '../target/target.ts';
+import { type PlannedChange, planChanges, type SourceKey, upperCaseArgument } from './change-plan.ts';
+import { KeyDumpReader } from './key-dumps.ts';
+import type { ControlConnection } from './control-connection.ts';
 
 /** The parts of the import that loaded the snapshot. */
-export interface Destination {
-  readonly target: Target;
+export interface ImportDestination {
+  readonly target: ImportTarget;
   readonly map: DatabaseMap;
   readonly databases: TargetDatabases;
   readonly filter: KeyFilter;
   readonly writer: KeyWriter;
-  readonly tally: Tally;
+  readonly tally: ImportTally;
 }
 
 interface Outcome {
-  readonly change: Change;
+  readonly change: PlannedChange;
   isApplied: boolean;
 }
 
@@ -54,10 +54,10 @@ export class ChangeApplier {
   /** The commands with data that have been received, and those among them that are not deletions. */
   changeCount = 0;
   writeCount = 0;
-  readonly #to: Destination;
-  readonly #source: SourceControl;
+  readonly #to: ImportDestination;
+  readonly #source: ControlConnection;
   readonly #rdbHeader: string;
-  readonly #pump: RequestPump<Outcome>;
+  readonly #pipeline: RequestPipeline<Outcome>;
   #db: number;
   #outcomes: Outcome[] = [];
   /** The offset of the latest copy of each key that is ahead, in ascending order. */
@@ -69,12 +69,12 @@ export class ChangeApplier {
   /** Problems that would otherwise be reported for each command. */
   readonly #reported = new Set<string>();
 
-  constructor(to: Destination, source: SourceControl, rdbHeader: string, db: number) {
+  constructor(to: ImportDestination, source: ControlConnection, rdbHeader: string, db: number) {
     this.#to = to;
     this.#source = source;
     this.#rdbHeader = rdbHeader;
     this.#db = db;
-    this.#pump = new RequestPump(to.target, {
+    this.#pipeline = new RequestPipeline(to.target, {
       settle(outcome, reply, errors) {
         outcome.isApplied =
           errors.length === 0 && reply !== null && !(outcome.change.needsEffect === true && reply === 0);
@@ -85,8 +85,8 @@ export class ChangeApplier {
 
   /** `offset` is that of the command's end. The command has been applied only after the next `settle`. */
   async accept(args: readonly Uint8Array[], offset: number): Promise<void> {
-    const name = wordOf(args[0]);
-    if (name === 'SELECT') this.#db = Number(wordOf(args[1]));
+    const name = upperCaseArgument(args[0]);
+    if (name === 'SELECT') this.#db = Number(upperCaseArgument(args[1]));
     if (name === 'SELECT' || WITHOUT_DATA.has(name)) return;
     const unsupported = UNSUPPORTED.get(name);
     if (unsupported !== undefined) throw new ImportError(`${unsupported}: empty the target, and start again`);
@@ -101,7 +101,7 @@ export class ChangeApplier {
 
   /** Resolves when the target has all accepted commands. `offset` is that of the last one. */
   async settle(offset: number): Promise<void> {
-    await this.#pump.drain();
+    await this.#pipeline.drain();
     const stale = new Map<string, SourceKey>();
     for (const { change, isApplied } of this.#outcomes) {
       if (isApplied && (stale.size === 0 || !change.keys.some((key) => stale.has(idOf(key))))) continue;
@@ -117,14 +117,14 @@ export class ChangeApplier {
     if (this.#aheadBytes > MAX_AHEAD_BYTES) this.#forgetAll();
   }
 
-  async #planByAsking(name: string, args: readonly Uint8Array[]): Promise<readonly Change[]> {
+  async #planByAsking(name: string, args: readonly Uint8Array[]): Promise<readonly PlannedChange[]> {
     const names = await this.#source.run((connection) => connection.attempt('COMMAND', 'GETKEYS', ...args));
     if (Array.isArray(names)) return [{ keys: (names as Uint8Array[]).map((key) => ({ db: this.#db, name: key })) }];
     this.#reportOnce(`skipped the command ${name}, because the source does not name its keys`);
     return [];
   }
 
-  async #queue(planned: Change, offset: number): Promise<void> {
+  async #queue(planned: PlannedChange, offset: number): Promise<void> {
     const keys = planned.keys.filter(({ db }) => this.#targetOf(db) !== undefined);
     const aheadCount = this.#ahead.size === 0 ? 0 : keys.filter((key) => this.#isAhead(key, offset)).length;
     const [first] = keys;
@@ -136,11 +136,11 @@ export class ChangeApplier {
     if (words.some(({ length }) => length > MAX_REPLAYED_ARGUMENT_BYTES)) return;
     const db = this.#targetOf(first.db) as number;
     await this.#to.databases.claim(db);
-    const commands = this.#pump.open(outcome, db, first.name);
+    const commands = this.#pipeline.open(outcome, db, first.name);
     commands.begin(words[0] as Uint8Array, words.length - 1);
     for (const word of words.slice(1)) commands.word(word);
-    this.#pump.close();
-    await this.#pump.pace();
+    this.#pipeline.close();
+    await this.#pipeline.pace();
   }
 
   async #copy(keys: readonly SourceKey[]): Promise<void> {
@@ -151,7 +151,7 @@ export class ChangeApplier {
         await databases.claim(this.#targetOf(db) as number);
         writer.delete(this.#targetOf(db) as number, name);
       }
-      const dumps = new KeyDumps(connection, this.#rdbHeader);
+      const dumps = new KeyDumpReader(connection, this.#rdbHeader);
       await filter.run(dumps.read(keys));
       return dumps.offset;
     });
@@ -174,8 +174,9 @@ export class ChangeApplier {
   }
 
   async #changeLibraries(args: readonly Uint8Array[]): Promise<void> {
-    const action = wordOf(args[1]);
-    if (action === 'LOAD') return this.#to.writer.library(args.at(-1) as Uint8Array, wordOf(args[2]) === 'REPLACE');
+    const action = upperCaseArgument(args[1]);
+    if (action === 'LOAD')
+      return this.#to.writer.library(args.at(-1) as Uint8Array, upperCaseArgument(args[2]) === 'REPLACE');
     // FUNCTION FLUSH is not passed on, because it would delete the target's own libraries.
     const reply = action === 'DELETE' ? await this.#to.target.attempt(0, ...args) : undefined;
     if (reply === undefined || (reply instanceof ErrorReply && !reply.text.includes('not found'))) {

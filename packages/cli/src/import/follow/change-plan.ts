@@ -6,18 +6,18 @@
  * The target lags, and expires keys by its own clock. It may thus drop a key whose expiry the source has extended in
  * time. The command that extended it is replayed so that it fails in that case, and the key is copied.
  */
-import type { Word } from '../target/command-buffer.ts';
+import type { CommandArgument } from '../target/command-buffer.ts';
 
 export interface SourceKey {
   readonly db: number;
   readonly name: Uint8Array;
 }
 
-export interface Change {
+export interface PlannedChange {
   /** The keys that it changes. */
   readonly keys: readonly SourceKey[];
   /** The command to replay. Without one, the keys are copied. They also are if it fails or returns null. */
-  readonly words?: readonly Word[];
+  readonly words?: readonly CommandArgument[];
   /** Whether a reply of 0 is a failure, too. The source replicates only commands that had an effect. */
   readonly needsEffect?: boolean;
 }
@@ -42,7 +42,11 @@ const COPY_FIRST_KEY = new Set(
 );
 
 /** `args` starts with the command's name. Returns `undefined` if only the source knows which arguments are keys. */
-export function planChanges(name: string, args: readonly Uint8Array[], db: number): readonly Change[] | undefined {
+export function planChanges(
+  name: string,
+  args: readonly Uint8Array[],
+  db: number,
+): readonly PlannedChange[] | undefined {
   const keyAt = (at: number, keyDb = db): SourceKey => ({ db: keyDb, name: args[at] ?? new Uint8Array(0) });
   if (ONE_KEY.has(name)) return [{ keys: [keyAt(1)], words: args }];
   if (TWO_KEYS.has(name)) return [{ keys: [keyAt(1), keyAt(2)], words: args, needsEffect: true }];
@@ -67,10 +71,10 @@ export function planChanges(name: string, args: readonly Uint8Array[], db: numbe
     case 'BITOP':
       return [{ keys: [keyAt(2)] }];
     case 'MOVE':
-      return [{ keys: [keyAt(1), keyAt(1, Number(wordOf(args[2])))] }];
+      return [{ keys: [keyAt(1), keyAt(1, Number(upperCaseArgument(args[2])))] }];
     case 'COPY': {
-      const option = args.findLastIndex((arg, at) => at > 2 && wordOf(arg) === 'DB');
-      return [{ keys: [keyAt(2, option < 0 ? db : Number(wordOf(args[option + 1])))] }];
+      const option = args.findLastIndex((arg, at) => at > 2 && upperCaseArgument(arg) === 'DB');
+      return [{ keys: [keyAt(2, option < 0 ? db : Number(upperCaseArgument(args[option + 1])))] }];
     }
     default:
       return undefined;
@@ -78,6 +82,6 @@ export function planChanges(name: string, args: readonly Uint8Array[], db: numbe
 }
 
 /** Returns a command's name, option or number, in upper case. */
-export function wordOf(arg: Uint8Array | undefined): string {
+export function upperCaseArgument(arg: Uint8Array | undefined): string {
   return String.fromCharCode(...(arg?.subarray(0, 64) ?? [])).toUpperCase();
 }

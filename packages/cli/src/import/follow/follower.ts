@@ -6,15 +6,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { countText, sizeText } from '../../table.ts';
-import { LiveLine } from '../../work-progress.ts';
+import { LiveStatusLine } from '../../work-progress.ts';
 import type { DatabaseMap } from '../database-map.ts';
 import { ImportError } from '../import-error.ts';
 import { onInterrupt } from '../on-interrupt.ts';
 import type { ReplicaLink } from '../source/replica-link.ts';
-import { infoField, type Server, SourceLost } from '../source/server-connection.ts';
-import { ChangeApplier, type Destination } from './change-applier.ts';
+import { infoField, type SourceServer, SourceLost } from '../source/server-connection.ts';
+import { ChangeApplier, type ImportDestination } from './change-applier.ts';
 import { sweepExpired } from './expiry-sweep.ts';
-import { SourceControl, untilReached } from './source-control.ts';
+import { ControlConnection, retryUntilConnected } from './control-connection.ts';
 
 const POLL_MS = 200;
 const CATCH_UP_CHECK_MS = 20;
@@ -22,13 +22,13 @@ const CATCH_UP_CHECK_MS = 20;
 const QUIET_MS = 2000;
 const STREAM_LIMITS = { ...DEFAULT_REPLY_LIMITS, bulkBytes: 32 * 1024 * 1024 };
 
-export class Follower {
-  readonly line: LiveLine = new LiveLine(() => this.#statusText());
+export class SourceFollower {
+  readonly line: LiveStatusLine = new LiveStatusLine(() => this.#statusText());
   readonly #link: ReplicaLink;
   readonly #map: DatabaseMap;
   readonly #applier: ChangeApplier;
-  readonly #copies: SourceControl;
-  readonly #polls: SourceControl;
+  readonly #dumpConnection: ControlConnection;
+  readonly #pollConnection: ControlConnection;
   /** The target has all commands up to this offset. */
   #appliedOffset: number;
   /** The result of the latest poll, or `undefined` if that failed. */
@@ -39,12 +39,12 @@ export class Follower {
   #isOver = false;
 
   /** The link has delivered its snapshot. */
-  constructor(server: Server, link: ReplicaLink, to: Destination) {
+  constructor(server: SourceServer, link: ReplicaLink, to: ImportDestination) {
     this.#link = link;
     this.#map = to.map;
-    this.#copies = new SourceControl(server);
-    this.#polls = new SourceControl(server);
-    this.#applier = new ChangeApplier(to, this.#copies, link.rdbHeader, link.db);
+    this.#dumpConnection = new ControlConnection(server);
+    this.#pollConnection = new ControlConnection(server);
+    this.#applier = new ChangeApplier(to, this.#dumpConnection, link.rdbHeader, link.db);
     this.#appliedOffset = link.offset;
     this.#sourceOffset = link.offset;
   }
@@ -64,7 +64,7 @@ export class Follower {
     const results = await Promise.allSettled([this.#apply().finally(end), this.#watch().finally(end)]);
     clearInterval(acknowledging);
     restoreSignals();
-    for (const part of [this.#link, this.#copies, this.#polls]) part.close();
+    for (const part of [this.#link, this.#dumpConnection, this.#pollConnection]) part.close();
     this.line.end();
     for (const result of results) if (result.status === 'rejected') throw result.reason as Error;
     return this.#applier.changeCount;
@@ -79,7 +79,7 @@ export class Follower {
         decoder.push(chunk);
         await this.#applyCommands(decoder, receivedOffset);
       }
-      await untilReached(async () => (this.#isOver ? undefined : this.#link.resume(this.#appliedOffset)));
+      await retryUntilConnected(async () => (this.#isOver ? undefined : this.#link.resume(this.#appliedOffset)));
       if (!this.#isOver) this.line.note('reconnected to the source; no change was missed');
     }
   }
@@ -118,7 +118,7 @@ export class Follower {
     if (this.#isOver) return;
     try {
       await this.#catchUp();
-      await this.#polls.runOnce((connection) => sweepExpired(connection, (db) => this.#map.includes(db)));
+      await this.#pollConnection.runOnce((connection) => sweepExpired(connection, (db) => this.#map.includes(db)));
       await this.#catchUp();
     } catch (error) {
       if (!(error instanceof SourceLost)) throw error;
@@ -134,7 +134,7 @@ export class Follower {
 
   async #poll(): Promise<number> {
     try {
-      const info = await this.#polls.runOnce((connection) => connection.ask('INFO', 'replication'));
+      const info = await this.#pollConnection.runOnce((connection) => connection.ask('INFO', 'replication'));
       return (this.#sourceOffset = Number(infoField(info, 'master_repl_offset')));
     } catch (error) {
       this.#sourceOffset = undefined;

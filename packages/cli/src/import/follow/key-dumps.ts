@@ -5,9 +5,9 @@
 import { RdbReader } from '@torc/rdb/read/rdb-reader';
 import type { RdbEvent, RdbKey } from '@torc/rdb/events';
 import type { Reply } from '@torc/wire/resp/reply';
-import { ImportError, safeText } from '../import-error.ts';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
 import { infoField, type ServerConnection, textOfReply } from '../source/server-connection.ts';
-import { type EventRuns, eventsOf } from '../source/source.ts';
+import { type RdbEventBatches, eventsOf } from '../source/source.ts';
 import { CommandBuffer } from '../target/command-buffer.ts';
 import type { SourceKey } from './change-plan.ts';
 
@@ -19,7 +19,7 @@ const EMPTY_NAME = Uint8Array.of(0);
 /** PEXPIRETIME came with Redis 7, which writes RDB version 10. */
 const BEFORE_REDIS_7 = /^REDIS000\d$/;
 
-export class KeyDumps {
+export class KeyDumpReader {
   /** The values include all commands up to this offset. It is set before the first event. */
   offset = 0;
   readonly #connection: ServerConnection;
@@ -31,7 +31,7 @@ export class KeyDumps {
   }
 
   /** Yields the events of those keys that exist. */
-  async *read(keys: readonly SourceKey[]): EventRuns {
+  async *read(keys: readonly SourceKey[]): RdbEventBatches {
     const connection = this.#connection;
     const isRelative = BEFORE_REDIS_7.test(this.#rdbHeader);
     const commands = new CommandBuffer();
@@ -65,11 +65,11 @@ export class KeyDumps {
   async #lengthLine(): Promise<number> {
     const line = await this.#connection.line();
     if (/^[*$]-?\d+$/.test(line)) return Number(line.slice(1));
-    throw new ImportError(`the source refused to dump a key: ${safeText(line.slice(1))}`);
+    throw new ImportError(`the source refused to dump a key: ${stripControlCharacters(line.slice(1))}`);
   }
 
   /** Presents the payload to the reader as a file with one nameless key. */
-  async *#value(key: RdbKey, sizeBytes: number): EventRuns {
+  async *#value(key: RdbKey, sizeBytes: number): RdbEventBatches {
     const reader = new RdbReader();
     reader.push(Buffer.concat([Buffer.from(this.#rdbHeader), await this.#connection.bytes(1), EMPTY_NAME]));
     for await (const chunk of this.#connection.chunks(sizeBytes - 1 - FOOTER_BYTES)) {

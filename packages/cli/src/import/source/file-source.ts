@@ -5,11 +5,11 @@ import { addAbortSignal, pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { CodecError } from '@torc/base/errors';
 import type { RdbEvent } from '@torc/rdb/events';
-import { RdbReader, startsAsRdb } from '@torc/rdb/read/rdb-reader';
+import { RdbReader, hasRdbMagic } from '@torc/rdb/read/rdb-reader';
 import { InvalidArgumentError } from 'commander';
 import { JsonLinesDecoder } from '../../json-lines/decoder.ts';
-import { ImportError, safeText } from '../import-error.ts';
-import { type EventRuns, eventsOf, type ReadProgress, type Source } from './source.ts';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
+import { type RdbEventBatches, eventsOf, type ReadProgress, type ImportSource } from './source.ts';
 
 const STANDARD_INPUT = '-';
 const CHUNK_BYTES = 256 * 1024;
@@ -20,7 +20,7 @@ const AOF_ADVICE = 'start Redis on its append-only files, and import from that s
 
 type Chunks = AsyncIterable<Uint8Array>;
 
-export class FileSource implements Source {
+export class FileSource implements ImportSource {
   readonly databases: readonly [] = [];
   readonly #path: string;
   /** `undefined` for a pipe. */
@@ -36,11 +36,11 @@ export class FileSource implements Source {
     return this.#sizeBytes !== undefined;
   }
 
-  async *read(progress: ReadProgress, stop: AbortSignal): EventRuns {
+  async *read(progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
     progress.totalBytes = this.#sizeBytes;
     const raw = await peek(this.#chunks(progress, stop));
     const { start, chunks } = raw.start[0] === 0x1f && raw.start[1] === 0x8b ? await peek(unzipped(raw.chunks)) : raw;
-    if (startsAsRdb(start)) return yield* rdbRuns(chunks);
+    if (hasRdbMagic(start)) return yield* rdbRuns(chunks);
     // An empty file is valid JSON Lines.
     if (start.length === 0 && /\.rdb(\.gz)?$/i.test(this.#path)) throw new CodecError('the RDB file is empty');
     const decoder = new JsonLinesDecoder(start);
@@ -57,13 +57,13 @@ export class FileSource implements Source {
         yield chunk;
       }
     } catch (error) {
-      throw new ImportError(`the source cannot be read: ${safeText((error as Error).message)}`);
+      throw new ImportError(`the source cannot be read: ${stripControlCharacters((error as Error).message)}`);
     }
   }
 }
 
 /** Reports an append-only file, which starts like an RDB file, but has its later changes as commands. */
-async function* rdbRuns(chunks: Chunks): EventRuns {
+async function* rdbRuns(chunks: Chunks): RdbEventBatches {
   const reader = new RdbReader();
   let isAofBase = false;
   function* watched(events: Iterable<RdbEvent>): Generator<RdbEvent> {
@@ -97,10 +97,13 @@ function sizeOf(path: string): number | undefined {
     const { code, message } = error as NodeJS.ErrnoException;
     const advice = 'name an RDB or JSON Lines file, or a server as redis://host:port';
     // A mistyped URL may contain a password.
-    const shown = path.includes('@') ? 'of that name' : safeText(path);
-    throw new InvalidArgumentError(code === 'ENOENT' ? `there is no file ${shown}: ${advice}` : safeText(message));
+    const shown = path.includes('@') ? 'of that name' : stripControlCharacters(path);
+    throw new InvalidArgumentError(
+      code === 'ENOENT' ? `there is no file ${shown}: ${advice}` : stripControlCharacters(message),
+    );
   }
-  if (stats.isDirectory()) throw new InvalidArgumentError(`${safeText(path)} is a directory: name the file in it`);
+  if (stats.isDirectory())
+    throw new InvalidArgumentError(`${stripControlCharacters(path)} is a directory: name the file in it`);
   return stats.isFile() ? stats.size : undefined;
 }
 

@@ -6,9 +6,9 @@
 import type { RdbEvent } from '@torc/rdb/events';
 import { RdbReader } from '@torc/rdb/read/rdb-reader';
 import { ErrorReply } from '@torc/wire/resp/reply';
-import { ImportError, safeText } from '../import-error.ts';
-import { type Server, ServerConnection, SourceLost, textOfReply } from './server-connection.ts';
-import { type EventRuns, eventsOf, type ReadProgress } from './source.ts';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
+import { type SourceServer, ServerConnection, SourceLost, textOfReply } from './server-connection.ts';
+import { type RdbEventBatches, eventsOf, type ReadProgress } from './source.ts';
 
 /** A snapshot that is sent without a length is followed by a mark of this size. */
 const END_MARK_BYTES = 40;
@@ -24,18 +24,18 @@ export class ReplicaLink {
   db = 0;
   /** The first bytes of the snapshot, which name its format. */
   rdbHeader = '';
-  readonly #server: Server;
+  readonly #server: SourceServer;
   #connection: ServerConnection | undefined;
   #replicationId = '?';
   /** Whether the handshake and the snapshot are over. Acknowledgements must not be mixed into them. */
   #isStreaming = false;
 
-  constructor(server: Server) {
+  constructor(server: SourceServer) {
     this.#server = server;
   }
 
   /** Connects, and reads a snapshot. With `wantsCommands`, the link can be read on afterwards. */
-  async *snapshot(progress: ReadProgress, wantsCommands: boolean, stop: AbortSignal): EventRuns {
+  async *snapshot(progress: ReadProgress, wantsCommands: boolean, stop: AbortSignal): RdbEventBatches {
     const connection = await this.#connect();
     connection.closeOn(stop);
     // A server before Redis 6.2 rejects this, and buffers commands until the link closes.
@@ -44,7 +44,7 @@ export class ReplicaLink {
     const [, id, offset] = /^FULLRESYNC (\w+) (\d+)/.exec(textOfReply(reply)) ?? [];
     if (id === undefined) {
       throw new ImportError(
-        `the source ${connection.address} refused to replicate (${safeText(reply instanceof ErrorReply ? reply.text : '')}): ` +
+        `the source ${connection.address} refused to replicate (${stripControlCharacters(reply instanceof ErrorReply ? reply.text : '')}): ` +
           'allow PSYNC and REPLCONF for this user, or save an RDB file there and import that',
       );
     }
@@ -74,7 +74,7 @@ export class ReplicaLink {
   async resume(offset: number): Promise<void> {
     const connection = await this.#connect();
     const reply = await connection.attempt('PSYNC', this.#replicationId, String(offset + 1));
-    if (reply instanceof ErrorReply) throw new SourceLost(`the source answered ${safeText(reply.text)}`);
+    if (reply instanceof ErrorReply) throw new SourceLost(`the source answered ${stripControlCharacters(reply.text)}`);
     const [word, newId] = textOfReply(reply).split(' ');
     if (word !== 'CONTINUE') {
       throw new ImportError(
@@ -100,10 +100,10 @@ export class ReplicaLink {
     return this.#connection;
   }
 
-  async *#payload(connection: ServerConnection, progress: ReadProgress): EventRuns {
+  async *#payload(connection: ServerConnection, progress: ReadProgress): RdbEventBatches {
     const line = await connection.line();
     if (!/^\$(EOF:\w+|\d+)$/.test(line)) {
-      throw new ImportError(`the source could not make a snapshot (${safeText(line)}): check its log`);
+      throw new ImportError(`the source could not make a snapshot (${stripControlCharacters(line)}): check its log`);
     }
     const hasMark = line.startsWith('$EOF:');
     if (!hasMark) progress.totalBytes = progress.doneBytes + Number(line.slice(1));

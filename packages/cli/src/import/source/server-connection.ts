@@ -5,15 +5,15 @@
 import { connect, type Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { addressOf } from '@torc/client/connection/redis-url';
-import { type Credentials, isDenial, setupOf } from '@torc/client/connection/setup';
-import { problemOf, secured } from '@torc/client/socket';
-import { lookupHost } from '@torc/server/net/host-names';
+import { type Credentials, isAuthError, connectionSetupOf } from '@torc/client/connection/setup';
+import { socketErrorText, openTlsSocket } from '@torc/client/socket';
+import { lookupHost } from '@torc/server/net/host-resolver';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { ImportError, safeText } from '../import-error.ts';
-import type { Word } from '../target/command-buffer.ts';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
+import type { CommandArgument } from '../target/command-buffer.ts';
 
-export interface Server {
+export interface SourceServer {
   readonly host: string;
   readonly port: number;
   readonly credentials: Credentials;
@@ -37,20 +37,20 @@ export class ServerConnection {
   #unread: Uint8Array = new Uint8Array(0);
   #silenceMs = CONNECT_MS;
 
-  private constructor({ host, port, credentials: { tls } }: Server) {
+  private constructor({ host, port, credentials: { tls } }: SourceServer) {
     const options = { host, port, lookup: lookupHost };
     this.address = addressOf(host, port);
-    this.#socket = (tls === undefined ? connect(options) : secured(options, tls)).setNoDelay(true);
+    this.#socket = (tls === undefined ? connect(options) : openTlsSocket(options, tls)).setNoDelay(true);
     // The next read reports the error.
     this.#socket.on('error', () => {});
     this.#chunks = this.#socket[Symbol.asyncIterator]();
   }
 
   /** Connects and logs in. */
-  static async open(server: Server): Promise<ServerConnection> {
+  static async open(server: SourceServer): Promise<ServerConnection> {
     const connection = new ServerConnection(server);
     try {
-      for (const request of [...setupOf(server.credentials, 0).requests, commandBytes(['PING'])]) {
+      for (const request of [...connectionSetupOf(server.credentials, 0).requests, commandBytes(['PING'])]) {
         connection.write(request);
         connection.require('the login', await connection.reply());
       }
@@ -66,26 +66,26 @@ export class ServerConnection {
     this.#socket.write(bytes);
   }
 
-  send(...words: readonly Word[]): void {
+  send(...words: readonly CommandArgument[]): void {
     this.write(commandBytes(words));
   }
 
   /** An error reply is returned. */
-  attempt(...words: readonly Word[]): Promise<Reply> {
+  attempt(...words: readonly CommandArgument[]): Promise<Reply> {
     this.send(...words);
     return this.reply();
   }
 
   /** An error reply ends the import. */
-  async ask(name: string, ...args: readonly Word[]): Promise<Reply> {
+  async ask(name: string, ...args: readonly CommandArgument[]): Promise<Reply> {
     return this.require(name, await this.attempt(name, ...args));
   }
 
   require(subject: string, reply: Reply): Reply {
     if (!(reply instanceof ErrorReply)) return reply;
-    const isLogin = isDenial(reply.text) && reply.code !== 'NOPERM';
+    const isLogin = isAuthError(reply.text) && reply.code !== 'NOPERM';
     const advice = isLogin ? ': check the user in the URL, and --source-password-file or TORC_SOURCE_PASSWORD' : '';
-    const text = safeText(reply.text).replace(/\.$/, '');
+    const text = stripControlCharacters(reply.text).replace(/\.$/, '');
     throw new ImportError(`the source ${this.address} refused ${subject}: ${text}${advice}`);
   }
 
@@ -148,11 +148,11 @@ export class ServerConnection {
       const next = await this.#chunks.next();
       if (next.done !== true) return next.value;
     } catch (error) {
-      why = problemOf(error as Error);
+      why = socketErrorText(error as Error);
     } finally {
       clearTimeout(timer);
     }
-    throw new SourceLost(`the connection to the source ${this.address} failed: ${safeText(why)}`);
+    throw new SourceLost(`the connection to the source ${this.address} failed: ${stripControlCharacters(why)}`);
   }
 
   /** Puts back the end of the latest chunk. */
@@ -170,7 +170,7 @@ export class ServerConnection {
 }
 
 /** Guesses why a new connection has failed. */
-function adviceOn({ message }: SourceLost, { credentials: { tls } }: Server): string {
+function adviceOn({ message }: SourceLost, { credentials: { tls } }: SourceServer): string {
   if (/ECONNREFUSED|ENOTFOUND|EAI_|UNREACH/.test(message)) return 'check the host and the port in its URL';
   if (tls === undefined) return 'check the port, and use rediss:// if it has TLS';
   if (/self.signed|unable to (verify|get)/.test(message)) return 'pass its CA certificate with --source-tls-ca';

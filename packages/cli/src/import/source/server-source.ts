@@ -4,8 +4,8 @@ import type { Reply } from '@torc/wire/resp/reply';
 import { ImportError } from '../import-error.ts';
 import { type DatabaseSize, databaseSizes } from './database-sizes.ts';
 import { ReplicaLink } from './replica-link.ts';
-import { infoField, type Server, ServerConnection, textOfReply } from './server-connection.ts';
-import type { EventRuns, ReadProgress, Source } from './source.ts';
+import { infoField, type SourceServer, ServerConnection, textOfReply } from './server-connection.ts';
+import type { RdbEventBatches, ReadProgress, ImportSource } from './source.ts';
 
 interface SlotRange {
   readonly from: number;
@@ -16,17 +16,17 @@ interface SlotRange {
 
 const RESHARDING = 'the cluster is moving slots, so its snapshots could miss keys: import again when that has finished';
 
-export class ServerSource implements Source {
-  readonly server: Server;
+export class ServerSource implements ImportSource {
+  readonly server: SourceServer;
   readonly isCluster: boolean;
   readonly databases: DatabaseSize[] = [];
 
-  private constructor(server: Server, isCluster: boolean) {
+  private constructor(server: SourceServer, isCluster: boolean) {
     this.server = server;
     this.isCluster = isCluster;
   }
 
-  static async open(server: Server): Promise<ServerSource> {
+  static async open(server: SourceServer): Promise<ServerSource> {
     const isCluster = infoField(await askOnce(server, 'INFO', 'cluster'), 'cluster_enabled') === '1';
     const source = new ServerSource(server, isCluster);
     for (const master of isCluster ? source.#mastersOf(await source.#stableRanges()) : [server]) {
@@ -35,7 +35,7 @@ export class ServerSource implements Source {
     return source;
   }
 
-  async *read(progress: ReadProgress, stop: AbortSignal): EventRuns {
+  async *read(progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
     if (!this.isCluster) return yield* snapshotOf(this.server, progress, stop);
     const ranges = await this.#stableRanges();
     for (const master of this.#mastersOf(ranges)) {
@@ -63,12 +63,12 @@ export class ServerSource implements Source {
     return ranges;
   }
 
-  #mastersOf(ranges: readonly SlotRange[]): readonly Server[] {
+  #mastersOf(ranges: readonly SlotRange[]): readonly SourceServer[] {
     return [...new Map(ranges.map(({ host, port }) => [`${host} ${port}`, { ...this.server, host, port }])).values()];
   }
 }
 
-async function* snapshotOf(server: Server, progress: ReadProgress, stop: AbortSignal): EventRuns {
+async function* snapshotOf(server: SourceServer, progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
   const link = new ReplicaLink(server);
   try {
     yield* link.snapshot(progress, false, stop);
@@ -77,7 +77,7 @@ async function* snapshotOf(server: Server, progress: ReadProgress, stop: AbortSi
   }
 }
 
-async function askOnce(server: Server, name: string, argument: string): Promise<Reply> {
+async function askOnce(server: SourceServer, name: string, argument: string): Promise<Reply> {
   const connection = await ServerConnection.open(server);
   try {
     return await connection.ask(name, argument);

@@ -2,11 +2,11 @@
 import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
 import { parseRedisUrl } from '@torc/client/connection/redis-url';
-import { requireUsable } from '@torc/client/socket';
+import { requireSecureContext } from '@torc/client/socket';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { pemIn } from '../../flags/node-flags.ts';
-import type { Server } from './server-connection.ts';
+import { readPemFile } from '../../flags/node-flags.ts';
+import type { SourceServer } from './server-connection.ts';
 
 export interface SourceFlags {
   readonly sourcePasswordFile?: string;
@@ -29,7 +29,10 @@ export function addSourceOptions(command: Command): void {
 }
 
 /** Returns `undefined` if the argument is a path. Throws an `InvalidArgumentError`. */
-export function serverOf(text: string, flags: SourceFlags): (Server & { readonly db: number | undefined }) | undefined {
+export function parseSourceServer(
+  text: string,
+  flags: SourceFlags,
+): (SourceServer & { readonly db: number | undefined }) | undefined {
   if (!/^\w+:\/\//.test(text)) return undefined;
   try {
     const { host, port, user, password: exposed, isTls, bucket } = parseRedisUrl(text);
@@ -40,9 +43,9 @@ export function serverOf(text: string, flags: SourceFlags): (Server & { readonly
     }
     const variable = process.env['TORC_SOURCE_PASSWORD']?.replace(/[\r\n]+$/, '') || undefined;
     const password = flags.sourcePasswordFile === undefined ? variable : readPasswordFile(flags.sourcePasswordFile);
-    const [ca, cert, key] = [flags.sourceTlsCa, flags.sourceTlsCert, flags.sourceTlsKey].map(pemIn);
+    const [ca, cert, key] = [flags.sourceTlsCa, flags.sourceTlsCert, flags.sourceTlsKey].map(readPemFile);
     const tls = isTls || (ca ?? cert ?? key) !== undefined ? { ca, cert, key } : undefined;
-    if (tls !== undefined) requireUsable(tls);
+    if (tls !== undefined) requireSecureContext(tls);
     return { host, port, db: bucket, credentials: { user, password, tls } };
   } catch (error) {
     if (!(error instanceof TorcError || error instanceof TextFileError)) throw error;

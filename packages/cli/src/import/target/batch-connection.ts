@@ -3,11 +3,11 @@
  * sent before the setup commands have succeeded, so a failed SELECT cannot put keys into another database.
  */
 import { CodecError } from '@torc/base/errors';
-import type { Link } from '@torc/client/connection/machine';
-import type { Setup } from '@torc/client/connection/setup';
+import type { ClientSocket } from '@torc/client/connection/platform';
+import type { ConnectionSetup } from '@torc/client/connection/setup';
 import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
-import { MACHINE } from '../../machine.ts';
+import { CLIENT_PLATFORM } from '../../client-platform.ts';
 
 /** Longer than any command may take; FLUSHDB on a ring has 60 s. */
 const SILENCE_MS = 65_000;
@@ -24,14 +24,14 @@ export class BatchConnection {
   failure: string | undefined;
   /** Whether the setup succeeded. If not, no batch was sent. */
   wasOpen = false;
-  readonly #link: Link;
+  readonly #link: ClientSocket;
   readonly #decoder = new ReplyDecoder();
   readonly #batches: Batch[] = [];
   readonly #silence: NodeJS.Timeout;
   #setupReplies: number;
 
   /** `requests` must not be empty. */
-  constructor(address: string, { requests, tls }: Setup) {
+  constructor(address: string, { requests, tls }: ConnectionSetup) {
     this.#setupReplies = requests.length;
     this.#silence = setTimeout(() => {
       if (this.#batches.length > 0) this.close(`no reply within ${SILENCE_MS / 1000} s`);
@@ -41,7 +41,7 @@ export class BatchConnection {
       data: (bytes: Uint8Array) => this.#receive(bytes),
       closed: (why: string) => this.close(why),
     };
-    this.#link = MACHINE.dial(address, events, tls);
+    this.#link = CLIENT_PLATFORM.dial(address, events, tls);
   }
 
   /** Never rejects. If the connection ends, the batch resolves to the replies that have arrived. */

@@ -2,7 +2,7 @@
 import { copyBytes } from '@torc/base/bytes';
 
 /** A string must be ASCII. */
-export type Word = Uint8Array | string;
+export type CommandArgument = Uint8Array | string;
 
 const FIRST_BYTES = 64 * 1024;
 /** Enough for a type byte, a length and two line ends. */
@@ -16,14 +16,14 @@ export class CommandBuffer {
   commandCount = 0;
 
   /** Starts a command, which the caller completes with `argumentCount` calls of `word`. */
-  begin(name: Word, argumentCount: number): void {
+  begin(name: CommandArgument, argumentCount: number): void {
     this.#reserve(FRAME_BYTES);
     this.#header(ARRAY, argumentCount + 1);
     this.commandCount += 1;
     this.word(name);
   }
 
-  word(word: Word): void {
+  word(word: CommandArgument): void {
     const { length } = word;
     this.#reserve(length + FRAME_BYTES);
     this.#header(BULK, length);
@@ -33,7 +33,7 @@ export class CommandBuffer {
     this.#endLine(end + length);
   }
 
-  command(name: Word, ...args: readonly Word[]): void {
+  command(name: CommandArgument, ...args: readonly CommandArgument[]): void {
     this.begin(name, args.length);
     for (const arg of args) this.word(arg);
   }

@@ -1,14 +1,14 @@
 /** The databases that an import writes to. A source does not list its databases, so each is checked at first use. */
 import { ImportError } from '../import-error.ts';
-import type { Target } from './target.ts';
+import type { ImportTarget } from './target.ts';
 
 export class TargetDatabases {
   readonly claimed: Set<number> = new Set();
-  readonly #target: Target;
+  readonly #target: ImportTarget;
   readonly #advice: string | undefined;
 
   /** With `advice`, a database that has keys is refused, and the message ends with that text. */
-  constructor(target: Target, advice: string | undefined) {
+  constructor(target: ImportTarget, advice: string | undefined) {
     this.#target = target;
     this.#advice = advice;
   }

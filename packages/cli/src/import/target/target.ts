@@ -4,22 +4,22 @@
  */
 import { SLOT_COUNT } from '@torc/base/position';
 import { addressOf } from '@torc/client/connection/redis-url';
-import { type Credentials, setupOf } from '@torc/client/connection/setup';
+import { type Credentials, connectionSetupOf } from '@torc/client/connection/setup';
 import { isClusterDisabled, SlotTable } from '@torc/client/ring/slot-table';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import type { Asked } from '../../ask-node.ts';
-import { ImportError, safeText } from '../import-error.ts';
+import type { NodeEndpoint } from '../../ask-node.ts';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
 import { BatchConnection } from './batch-connection.ts';
-import type { Word } from './command-buffer.ts';
-import { Backoff, errorsIn, type Setback, setbackOf } from './outcome.ts';
+import type { CommandArgument } from './command-buffer.ts';
+import { Backoff, errorsIn, type RetryableFailure, retryableFailureOf } from './retry-policy.ts';
 
 /** At a weaker level a write could become a hint, which may be delivered after a later write to its key. */
 const STRICT = commandBytes(['TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict']);
 /** How long a node is avoided after a connection to it has failed. */
 const AVOID_MS = 60_000;
 
-export class Target {
+export class ImportTarget {
   readonly #seed: string;
   readonly #credentials: Credentials;
   readonly #note: (line: string) => void;
@@ -29,7 +29,7 @@ export class Target {
   /** The connection for each slot, by database. */
   readonly #routes = new Map<number, readonly BatchConnection[]>();
 
-  constructor({ host, port, credentials }: Asked, note: (line: string) => void) {
+  constructor({ host, port, credentials }: NodeEndpoint, note: (line: string) => void) {
     this.#seed = addressOf(host, port);
     this.#credentials = credentials;
     this.#note = note;
@@ -56,18 +56,19 @@ export class Target {
   }
 
   /** Sends an idempotent command to any node, with retries. An error about the command itself is returned. */
-  async attempt(db: number, ...words: readonly Word[]): Promise<Reply> {
+  async attempt(db: number, ...words: readonly CommandArgument[]): Promise<Reply> {
     for (const backoff = this.newBackoff(); ; ) {
       const connection = this.#connection(undefined, db);
       const replies = await connection.send(commandBytes(words), 1);
-      const setback = replies.length === 0 ? lossOf(connection) : setbackOf(errorsIn(replies, 0, 1));
-      if (setback === undefined) return replies[0] as Reply;
-      await backoff.wait(setback);
+      const retryable =
+        replies.length === 0 ? connectionFailureOf(connection) : retryableFailureOf(errorsIn(replies, 0, 1));
+      if (retryable === undefined) return replies[0] as Reply;
+      await backoff.wait(retryable);
     }
   }
 
   /** Like `attempt`, but any error ends the import. */
-  async ask(db: number, name: string, ...args: readonly Word[]): Promise<Reply> {
+  async ask(db: number, name: string, ...args: readonly CommandArgument[]): Promise<Reply> {
     return accepted(name, await this.attempt(db, name, ...args));
   }
 
@@ -125,7 +126,7 @@ export class Target {
     const name = `${address}/${db}`;
     const known = this.#connections.get(name);
     if (known !== undefined) return known.connection;
-    const { requests, tls } = setupOf(this.#credentials, db);
+    const { requests, tls } = connectionSetupOf(this.#credentials, db);
     const connection = new BatchConnection(address, { requests: [...requests, STRICT], tls });
     this.#connections.set(name, { address, connection });
     return connection;
@@ -133,11 +134,12 @@ export class Target {
 }
 
 /** Describes a connection that has ended. Throws if the node refused the credentials. */
-export function lossOf({ failure = '', wasOpen }: BatchConnection): Setback {
-  return setbackOf([new ErrorReply(failure)]) ?? { text: failure, isUncertain: wasOpen };
+export function connectionFailureOf({ failure = '', wasOpen }: BatchConnection): RetryableFailure {
+  return retryableFailureOf([new ErrorReply(failure)]) ?? { text: failure, isUncertain: wasOpen };
 }
 
 function accepted(command: string, reply: Reply): Reply {
-  if (reply instanceof ErrorReply) throw new ImportError(`the target refused ${command}: ${safeText(reply.text)}`);
+  if (reply instanceof ErrorReply)
+    throw new ImportError(`the target refused ${command}: ${stripControlCharacters(reply.text)}`);
   return reply;
 }

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import {
   type AutoscaleSettings,
   DEFAULT_POLICY,
-  type Direction,
+  type ScalingRule,
   type Policy,
   type Signal,
   SIGNALS,
@@ -12,20 +12,20 @@ import {
 import { MAX_MEMBERS } from '@torc/server/join/peer-list';
 import { InvalidArgumentError } from 'commander';
 import { parse, TomlError } from 'smol-toml';
-import { parseDuration, wholeIn } from '../../flags/flag-values.ts';
-import { configText } from '../config-text.ts';
+import { parseDuration, integerParser } from '../../flags/flag-values.ts';
+import { readConfigText } from '../config-text.ts';
 import { SettingsError } from '../settings-error.ts';
-import { PolicyTable } from './policy-table.ts';
-import { providerOf } from './provider-table.ts';
+import { PolicyTableReader } from './policy-table.ts';
+import { parseProviderSettings } from './provider-table.ts';
 
 const JOIN_TIMEOUT_MS = 600_000;
-const EVERY_MS = { least: 100, most: 3_600_000 };
+const EVERY_MS = { min: 100, max: 3_600_000 };
 
 const THRESHOLDS: Readonly<Record<Signal, readonly [name: string, parse: (text: string) => number]>> = {
   disk: ['disk', parsePercent],
   eventLoop: ['event-loop', parsePercent],
   p99Ms: ['p99', parseTime],
-  commands: ['commands', wholeIn(1, 1e9)],
+  commands: ['commands', integerParser(1, 1e9)],
 };
 
 /**
@@ -35,12 +35,12 @@ const THRESHOLDS: Readonly<Record<Signal, readonly [name: string, parse: (text: 
 export function readPolicyFile(path: string, advises = false): AutoscaleSettings {
   if (!existsSync(path)) throw new SettingsError([`${path}: there is no such file`]);
   const problems: string[] = [];
-  const top = new PolicyTable(parsed(path), '', problems);
+  const top = new PolicyTableReader(parsed(path), '', problems);
   const policy = policyOf(top);
   const joinTimeoutMs = top.value('join-timeout', parseTime) ?? JOIN_TIMEOUT_MS;
   const provider =
     top.has('provider') && !advises
-      ? top.table('provider', (table) => providerOf(table, dirname(path), policy.maxNodes))
+      ? top.table('provider', (table) => parseProviderSettings(table, dirname(path), policy.maxNodes))
       : undefined;
   top.end();
   // Check that the settings agree with each other only if all of them were valid. An invalid setting has been replaced
@@ -52,7 +52,7 @@ export function readPolicyFile(path: string, advises = false): AutoscaleSettings
 
 function parsed(path: string): Readonly<Record<string, unknown>> {
   try {
-    return parse(configText(path));
+    return parse(readConfigText(path));
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const why = error.message.split('\n')[0]?.replace(/^Invalid TOML document: /, '');
@@ -62,12 +62,12 @@ function parsed(path: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function policyOf(top: PolicyTable): Policy {
+function policyOf(top: PolicyTableReader): Policy {
   const usual = DEFAULT_POLICY;
-  const minNodes = top.value('min-nodes', wholeIn(1, MAX_MEMBERS)) ?? usual.minNodes;
+  const minNodes = top.value('min-nodes', integerParser(1, MAX_MEMBERS)) ?? usual.minNodes;
   return {
     minNodes,
-    maxNodes: top.value('max-nodes', wholeIn(1, MAX_MEMBERS)) ?? Math.max(minNodes, usual.maxNodes),
+    maxNodes: top.value('max-nodes', integerParser(1, MAX_MEMBERS)) ?? Math.max(minNodes, usual.maxNodes),
     everyMs: top.value('every', parseTime) ?? usual.everyMs,
     hotPartition: top.value('hot-partition', orOff(parsePercent)) ?? usual.hotPartition,
     grow: top.table('grow', (table) => directionOf(table, usual.grow)),
@@ -75,7 +75,7 @@ function policyOf(top: PolicyTable): Policy {
   };
 }
 
-function directionOf(table: PolicyTable, usual: Direction): Direction {
+function directionOf(table: PolicyTableReader, usual: ScalingRule): ScalingRule {
   const thresholds = SIGNALS.flatMap((signal) => {
     const [name, read] = THRESHOLDS[signal];
     const value = table.value(name, orOff(read)) ?? usual.thresholds[signal] ?? Infinity;
@@ -88,10 +88,9 @@ function directionOf(table: PolicyTable, usual: Direction): Direction {
   };
 }
 
-function requireConsistent({ everyMs, grow, maxNodes, minNodes, shrink }: Policy, top: PolicyTable): void {
+function requireConsistent({ everyMs, grow, maxNodes, minNodes, shrink }: Policy, top: PolicyTableReader): void {
   if (maxNodes < minNodes) top.problem('max-nodes', `must be at least min-nodes, which is ${minNodes}.`);
-  if (everyMs < EVERY_MS.least || everyMs > EVERY_MS.most)
-    top.problem('every', 'expected a duration from 100ms to 1h.');
+  if (everyMs < EVERY_MS.min || everyMs > EVERY_MS.max) top.problem('every', 'expected a duration from 100ms to 1h.');
   for (const signal of SIGNALS) {
     const [name] = THRESHOLDS[signal];
     if ((shrink.thresholds[signal] ?? 0) < (grow.thresholds[signal] ?? Infinity)) continue;

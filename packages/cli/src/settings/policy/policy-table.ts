@@ -1,11 +1,11 @@
 /** Reads one table of a policy file. It collects problems instead of throwing, so that one run reports them all. */
 import { InvalidArgumentError } from 'commander';
 import { closestName } from '../closest-name.ts';
-import { NOT_READ } from '../config-text.ts';
+import { REPLACEMENT_CHARACTER } from '../config-text.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
-export class PolicyTable {
+export class PolicyTableReader {
   readonly #values: Values;
   readonly #path: string;
   readonly #problems: string[];
@@ -32,7 +32,8 @@ export class PolicyTable {
     try {
       if (typeof value === 'object') throw new InvalidArgumentError('expected a single value.');
       const text = typeof value === 'string' ? value.trim() : JSON.stringify(value);
-      if (text.includes(NOT_READ)) throw new InvalidArgumentError('contains invalid UTF-8: save the file as UTF-8.');
+      if (text.includes(REPLACEMENT_CHARACTER))
+        throw new InvalidArgumentError('contains invalid UTF-8: save the file as UTF-8.');
       return parse(text);
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error;
@@ -41,11 +42,11 @@ export class PolicyTable {
   }
 
   /** Reads a required setting. If it is missing or invalid, records an error and returns `undefined`. */
-  needed<T>(name: string, parse: (text: string) => T): T | undefined {
+  required<T>(name: string, parse: (text: string) => T): T | undefined {
     return this.has(name) ? this.value(name, parse) : this.problem(name, 'this setting is required.');
   }
 
-  words(name: string): readonly string[] {
+  stringArray(name: string): readonly string[] {
     const value = this.has(name) ? this.#values[name] : [];
     if (Array.isArray(value) && value.every((word) => typeof word === 'string' && !word.includes('\0'))) {
       return value as string[];
@@ -54,11 +55,11 @@ export class PolicyTable {
   }
 
   /** Reads a nested table. A missing table is treated as empty. */
-  table<T>(name: string, read: (table: PolicyTable) => T): T {
+  table<T>(name: string, read: (table: PolicyTableReader) => T): T {
     const value = this.has(name) ? this.#values[name] : {};
     const isTable = typeof value === 'object' && !Array.isArray(value) && !(value instanceof Date);
     if (!isTable) this.problem(name, `expected a table: [${name}].`);
-    const table = new PolicyTable(isTable ? (value as Values) : {}, `${name}.`, this.#problems);
+    const table = new PolicyTableReader(isTable ? (value as Values) : {}, `${name}.`, this.#problems);
     const result = read(table);
     table.end();
     return result;

@@ -8,8 +8,8 @@ import type { ProviderSettings } from '@torc/server/autoscale/autoscale-settings
 import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
 import { isLoopback } from '@torc/server/net/loopback';
 import { InvalidArgumentError } from 'commander';
-import { parseDuration, wholeIn } from '../../flags/flag-values.ts';
-import type { PolicyTable } from './policy-table.ts';
+import { parseDuration, integerParser } from '../../flags/flag-values.ts';
+import type { PolicyTableReader } from './policy-table.ts';
 
 const KINDS = ['process', 'kubernetes', 'command'] as const;
 
@@ -18,8 +18,12 @@ const TIMEOUT_MS = { command: 300_000, kubernetes: 10_000 };
 const MAX_WAIT_MS = 86_400_000;
 
 /** Relative paths are resolved against `folder`. The result is meaningless if `table` has recorded a problem. */
-export function providerOf(table: PolicyTable, folder: string, maxNodes: number): ProviderSettings | undefined {
-  const kind = table.needed('kind', kindOf);
+export function parseProviderSettings(
+  table: PolicyTableReader,
+  folder: string,
+  maxNodes: number,
+): ProviderSettings | undefined {
+  const kind = table.required('kind', kindOf);
   const path = (text: string): string => resolve(folder, matching(/^\P{Cc}+$/u, 'a path')(text));
   if (kind === undefined) return undefined;
   if (kind === 'kubernetes') {
@@ -30,12 +34,12 @@ export function providerOf(table: PolicyTable, folder: string, maxNodes: number)
     const volumeClaim = table.value('volume-claim', name);
     return {
       kind,
-      server: table.needed('server', serverOf) ?? '',
+      server: table.required('server', serverOf) ?? '',
       namespace:
-        (ownNamespace === undefined ? table.needed('namespace', name) : table.value('namespace', name)) ??
+        (ownNamespace === undefined ? table.required('namespace', name) : table.value('namespace', name)) ??
         ownNamespace ??
         '',
-      statefulSet: table.needed('statefulset', name) ?? '',
+      statefulSet: table.required('statefulset', name) ?? '',
       ...(volumeClaim !== undefined && { volumeClaim }),
       tokenFile: table.value('token-file', file),
       caFile: table.value('ca-file', file),
@@ -48,11 +52,17 @@ export function providerOf(table: PolicyTable, folder: string, maxNodes: number)
   );
   const prefix = table.value('prefix', prefixOf) ?? DEFAULT_PREFIX;
   if (kind === 'process') {
-    const firstPort = table.needed('first-port', wholeIn(1, 65_535 - PEER_PORT_OFFSET - maxNodes)) ?? 0;
-    return { kind, prefix, directory: table.needed('directory', path) ?? '', firstPort, flags: table.words('flags') };
+    const firstPort = table.required('first-port', integerParser(1, 65_535 - PEER_PORT_OFFSET - maxNodes)) ?? 0;
+    return {
+      kind,
+      prefix,
+      directory: table.required('directory', path) ?? '',
+      firstPort,
+      flags: table.stringArray('flags'),
+    };
   }
   const program = (text: string): string => usable(path(text), constants.X_OK, 'run');
-  const [start = '', stop = ''] = [table.needed('start', program), table.needed('stop', program)];
+  const [start = '', stop = ''] = [table.required('start', program), table.required('stop', program)];
   return { kind, prefix, start, stop, timeoutMs: table.value('timeout', parseWait) ?? TIMEOUT_MS.command };
 }
 

@@ -13,8 +13,8 @@
  */
 import type { Backlog } from '../backlog.ts';
 import type { Leader } from '../leader/leader.ts';
-import { commitOf } from '../marks.ts';
-import { comparePositions, type Position } from '../position.ts';
+import { commitPositionOf } from '../persisted-state.ts';
+import { comparePositions, type LogPosition } from '../position.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
@@ -22,8 +22,8 @@ import { type KeyBudget, MissedKeys } from './missed-keys.ts';
 
 /** The log position of a replica's newest change, as seen by the last periodic check and by the check before it. */
 interface Samples {
-  readonly last: Position;
-  readonly beforeLast: Position;
+  readonly last: LogPosition;
+  readonly beforeLast: LogPosition;
 }
 
 export class BacklogKeeper {
@@ -76,7 +76,7 @@ export class BacklogKeeper {
   }
 
   #review(replica: Replica): void {
-    const { copies, options, replicas, reviewed } = this.#context;
+    const { store, options, replicas, reviewed } = this.#context;
     const { backlog, partition, placement, role } = replica;
     if (replicas.get(partition) !== replica) return void reviewed.delete(replica);
     // Skip a replica that has no leader. Its list of changed keys cannot change, and the other replicas' log positions
@@ -88,7 +88,7 @@ export class BacklogKeeper {
     if (!this.#hasAbsentPeer(replica, last)) backlog.missed = undefined;
     else if (backlog.missed === undefined) {
       const from = pinned !== undefined && backlog.reaches(pinned) ? pinned : since;
-      backlog.missed = new MissedKeys(from, copies.keySet(), this.#budget);
+      backlog.missed = new MissedKeys(from, store.keySet(), this.#budget);
     }
     backlog.pinned = placement.replicas.length > 1 ? beforeLast : undefined;
     // Trim the list of recently changed keys. Writes trim it too, but must keep entries that are uncommitted or
@@ -97,7 +97,7 @@ export class BacklogKeeper {
     // Skip it while trimmed keys are being saved for an absent replica. Saving them makes trimming expensive, and it is
     // better to spread that cost over the writes.
     if (backlog.missed?.isComplete !== true) replica.trim(options.backlogBytes);
-    const isSettled = [beforeLast, commitOf(replica.copy)].every((at) => comparePositions(at, lastChange) >= 0);
+    const isSettled = [beforeLast, commitPositionOf(replica.copy)].every((at) => comparePositions(at, lastChange) >= 0);
     if (isSettled && backlog.missed === undefined) this.#pause(replica);
   }
 
@@ -115,7 +115,7 @@ export class BacklogKeeper {
    * Whether another replica of the partition is absent. A replica is absent if its node is disconnected. On the leader,
    * a follower also counts as absent if it is not caught up or has not acknowledged the log position `sent`.
    */
-  #hasAbsentPeer({ partition, placement, role }: Replica, sent: Position): boolean {
+  #hasAbsentPeer({ partition, placement, role }: Replica, sent: LogPosition): boolean {
     return placement.replicas.some(({ node }) => {
       if (node === this.#context.node) return false;
       const stream = this.#leader.streamTo(node);

@@ -32,17 +32,17 @@
  *     last piece is acknowledged.
  */
 import { assert } from '@torc/base/assert';
-import { type Changes, type KeyPage, type Keys, rangeOf } from '../changes.ts';
-import { LEADER_LIMITS } from '../codec/limits.ts';
+import { type Changes, type KeyPage, type EncodedKeys, rangeOf } from '../changes.ts';
+import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { isCommitted } from '../leader/commits.ts';
-import { ALL_DIFFERS, type ProtocolContext } from '../protocol-context.ts';
+import { ALL_RANGES_DIFFER, type ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { CatchUpDriver, Leader } from '../leader/leader.ts';
-import type { Inventory, Offer } from '../messages.ts';
-import { OldCopies } from './old-copies.ts';
-import { commitOf } from '../marks.ts';
-import type { InPhase, OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
-import type { Position } from '../position.ts';
+import type { ReplicaInventory, MergePage } from '../messages.ts';
+import { RestoredReplicaMerger } from './restored-replica-merger.ts';
+import { commitPositionOf } from '../persisted-state.ts';
+import type { ProgressInPhase, OutgoingStream, FollowerProgress } from '../leader/outgoing-stream.ts';
+import type { LogPosition } from '../position.ts';
 import { compareTerms } from '../term.ts';
 import { TransferTracker } from './transfer-tracker.ts';
 
@@ -79,7 +79,7 @@ const ONE_MESSAGE_BACKLOGS = 2;
 const LATE_VOTER_MS = 500;
 
 /** Whether the next step of this follower's catch-up reads records from storage. */
-function reads(stream: OutgoingStream, progress: Progress): boolean {
+function reads(stream: OutgoingStream, progress: FollowerProgress): boolean {
   return progress.phase === 'catching-up' || (progress.phase === 'sending-pieces' && stream.acked >= progress.number);
 }
 
@@ -90,16 +90,16 @@ function hasMajority({ group, replica, serves }: LeaderState): boolean {
 export class CatchUpSender implements CatchUpDriver {
   readonly #unacknowledged = new WeakMap<OutgoingStream, { readonly number: number; readonly sizeBytes: number }[]>();
   readonly #context: ProtocolContext;
-  readonly #oldCopies: OldCopies;
+  readonly #restoredReplicas: RestoredReplicaMerger;
   readonly #leader: Leader;
 
   constructor(context: ProtocolContext, leader: Leader) {
     this.#context = context;
     this.#leader = leader;
-    this.#oldCopies = new OldCopies(context, leader);
+    this.#restoredReplicas = new RestoredReplicaMerger(context, leader);
   }
 
-  onInventory(stream: OutgoingStream, partition: number, inventory: Inventory): void {
+  onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaInventory): void {
     const progress = stream.progressOf(partition);
     if (progress?.phase === 'probing') return stream.setProgress(partition, { phase: 'catching-up', inventory });
     if (progress?.phase !== 'sending-pieces' || progress.inventory === undefined || inventory.state === 'whole') return;
@@ -107,12 +107,12 @@ export class CatchUpSender implements CatchUpDriver {
     stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
   }
 
-  onOffer(stream: OutgoingStream, state: LeaderState, offer: Offer): void {
-    this.#oldCopies.onOffer(stream, state, offer);
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: MergePage): void {
+    this.#restoredReplicas.onOffer(stream, state, offer);
   }
 
   onServing(state: LeaderState, streams: Iterable<OutgoingStream>): void {
-    this.#oldCopies.settle(state, streams);
+    this.#restoredReplicas.settle(state, streams);
   }
 
   advance(stream: OutgoingStream): void {
@@ -160,7 +160,7 @@ export class CatchUpSender implements CatchUpDriver {
   }
 
   /** Runs one catch-up step. Returns false if rate limiting has postponed it. */
-  #attempt(stream: OutgoingStream, state: LeaderState, progress: Progress): boolean {
+  #attempt(stream: OutgoingStream, state: LeaderState, progress: FollowerProgress): boolean {
     const isLateVoter =
       progress.phase === 'catching-up' &&
       this.#context.nowMs - state.beganMs < LATE_VOTER_MS &&
@@ -171,14 +171,14 @@ export class CatchUpSender implements CatchUpDriver {
     return true;
   }
 
-  #step(stream: OutgoingStream, state: LeaderState, progress: Progress): void {
+  #step(stream: OutgoingStream, state: LeaderState, progress: FollowerProgress): void {
     const { partition, term } = state;
     if (progress.phase === 'needs-probe') {
       if (this.#context.nowMs < progress.fromMs) return;
       stream.addProbe({ partition, term, from: undefined });
       stream.setProgress(partition, { phase: 'probing' });
     } else if (progress.phase === 'gathering') {
-      this.#oldCopies.requestPage(stream, state, progress);
+      this.#restoredReplicas.requestPage(stream, state, progress);
     } else if (progress.phase === 'catching-up') {
       this.#chooseMethod(stream, state, progress);
     } else if (progress.phase === 'sending-pieces' && stream.acked >= progress.number) {
@@ -186,24 +186,24 @@ export class CatchUpSender implements CatchUpDriver {
     }
   }
 
-  #chooseMethod(stream: OutgoingStream, state: LeaderState, progress: InPhase<'catching-up'>): void {
+  #chooseMethod(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'catching-up'>): void {
     const { flaws, nowMs, options, probe } = this.#context;
     const { copy, inventory, isGathered = false } = progress;
     const { backlog } = state.replica;
     const isOld = inventory.state === 'old';
-    const isAlike = isOld && this.#oldCopies.isAlike(state.replica, inventory);
+    const isAlike = isOld && this.#restoredReplicas.hasSameDigest(state.replica, inventory);
     const repair = inventory.state === 'whole' ? stream.diverged.get(state.partition) : undefined;
     if (((isOld && !isAlike) || repair === 'merge') && !isGathered)
-      return this.#oldCopies.begin(stream, state, inventory);
+      return this.#restoredReplicas.begin(stream, state, inventory);
     if (
       copy === undefined &&
       repair === undefined &&
       (isAlike || inventory.state === 'whole') &&
       this.#isRecent(state, inventory.commit)
     ) {
-      const { copies } = this.#context;
-      const keys = copies.keysOf(flaws.catchUpWithoutBacklog ? [] : backlog.after(inventory.commit));
-      const changes = copies.valuesOf(state.partition, flaws.catchUpWithoutTail ? [keys] : [keys, inventory.tail]);
+      const { store } = this.#context;
+      const keys = store.keysOf(flaws.catchUpWithoutBacklog ? [] : backlog.after(inventory.commit));
+      const changes = store.valuesOf(state.partition, flaws.catchUpWithoutTail ? [keys] : [keys, inventory.tail]);
       if (changes === undefined) return;
       if (changes.length <= options.messageBytes)
         return this.#sendCatchUp(stream, state, inventory.commit, changes, isOld);
@@ -218,7 +218,7 @@ export class CatchUpSender implements CatchUpDriver {
     const isMerge = isOld && state.replica.copy.state === 'old';
     // With pages the follower must give up being `old`, and is not merged again (rule 5 in
     // `restored-replica-merger.ts`).
-    const staysOld = isMerge && !this.#context.copies.hasPages(state.partition);
+    const staysOld = isMerge && !this.#context.store.hasPages(state.partition);
     if (isMerge && !staysOld && this.#leader.synced < state.gathered) return;
     const inPlace = isMerge || (state.serves && isCommitted(state, touched));
     if (!inPlace && (nowMs < untilMs || (isOld && state.serves)))
@@ -228,9 +228,9 @@ export class CatchUpSender implements CatchUpDriver {
     this.#beginFullCopy(stream, state, inPlace, inventory);
   }
 
-  #isRecent({ backlog, replica }: LeaderState, commit: Position): boolean {
+  #isRecent({ backlog, replica }: LeaderState, commit: LogPosition): boolean {
     if (!backlog.reaches(commit)) return false;
-    const missedBytes = backlog.sizeAfter(commit) - backlog.sizeAfter(commitOf(replica.copy));
+    const missedBytes = backlog.sizeAfter(commit) - backlog.sizeAfter(commitPositionOf(replica.copy));
     return missedBytes <= ONE_MESSAGE_BACKLOGS * this.#context.options.backlogBytes;
   }
 
@@ -238,7 +238,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream: OutgoingStream,
     { partition, replica, term }: LeaderState,
     inPlace: boolean,
-    inventory: Inventory,
+    inventory: ReplicaInventory,
   ): void {
     const { state } = inventory;
     const isSound = state === 'whole' && replica.copy.state === 'whole' && !stream.diverged.has(partition);
@@ -250,8 +250,8 @@ export class CatchUpSender implements CatchUpDriver {
     const isEmpty = state === 'empty';
     if ((isEmpty || state === 'behind') && !stream.byRecords.delete(partition) && this.#context.tables.suit(stream.to))
       return stream.setProgress(partition, { phase: 'sending-tables', number, inPlace, tracker: undefined });
-    const tail = this.#context.copies.eachKey(replica.tail());
-    const comparison = isOld || isEmpty ? ALL_DIFFERS : undefined;
+    const tail = this.#context.store.eachKey(replica.tail());
+    const comparison = isOld || isEmpty ? ALL_RANGES_DIFFER : undefined;
     stream.setProgress(partition, {
       phase: 'sending-pieces',
       tail,
@@ -265,7 +265,7 @@ export class CatchUpSender implements CatchUpDriver {
     });
   }
 
-  #sendTables(stream: OutgoingStream, state: LeaderState, progress: InPhase<'sending-tables'>): void {
+  #sendTables(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'sending-tables'>): void {
     const { partition, term } = state;
     const { inPlace, number } = progress;
     // Reset the progress timeout while waiting for the SSTable transfer, which has its own deadline.
@@ -274,7 +274,7 @@ export class CatchUpSender implements CatchUpDriver {
     if (progress.tracker === undefined) {
       const isWanted = (): boolean => !stream.isOver && stream.progressOf(partition) === begun;
       const transfer = this.#context.tables.send({ partition, follower: stream.to, term, append: number, isWanted });
-      const begun: Progress = { ...progress, tracker: new TransferTracker(this.#context, state, transfer) };
+      const begun: FollowerProgress = { ...progress, tracker: new TransferTracker(this.#context, state, transfer) };
       return stream.setProgress(partition, begun);
     }
     const remainder = progress.tracker.poll();
@@ -289,8 +289,8 @@ export class CatchUpSender implements CatchUpDriver {
     stream.setProgress(partition, { phase: 'sending-pieces', ...remainder, ...pieces });
   }
 
-  #sendPieces(stream: OutgoingStream, state: LeaderState, progress: InPhase<'sending-pieces'>): void {
-    const { copies, options } = this.#context;
+  #sendPieces(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'sending-pieces'>): void {
+    const { store, options } = this.#context;
     const { partition, replica, term } = state;
     const { inPlace, isOld, tail } = progress;
     // If the leader's own replica is damaged, it cannot be read in full, so send the follower nothing. If the leader
@@ -298,8 +298,8 @@ export class CatchUpSender implements CatchUpDriver {
     if (this.#context.isDamaged(partition)) return;
     state.progressMs = this.#context.nowMs;
     if (progress.isLast) {
-      const since = commitOf(replica.copy);
-      const recent = copies.valuesOf(partition, [copies.keysOf(replica.backlog.after(since))]);
+      const since = commitPositionOf(replica.copy);
+      const recent = store.valuesOf(partition, [store.keysOf(replica.backlog.after(since))]);
       if (recent === undefined) return;
       // Put the records of the leader's uncommitted changes into the final catch-up message, if they fit. The follower
       // already received these records during the full copy. But it needs their keys for its own list of recent
@@ -310,7 +310,7 @@ export class CatchUpSender implements CatchUpDriver {
       // Send the leader's uncommitted records one key at a time, because a single record always fits in a replication
       // message. If a record must first be loaded from disk, stop and leave its key in `tail` for a later attempt.
       for (let key = tail.at(-1); key !== undefined && stream.sizeBytes <= PIECES_BYTES; key = tail.at(-1)) {
-        const changes = copies.valuesOf(partition, [key]);
+        const changes = store.valuesOf(partition, [key]);
         if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
           break;
         tail.pop();
@@ -333,7 +333,7 @@ export class CatchUpSender implements CatchUpDriver {
     }
     const { differing } = progress.comparison;
     if (differing === undefined) return;
-    const page = copies.page(partition, progress.from, differing === 'all' ? undefined : differing);
+    const page = store.page(partition, progress.from, differing === 'all' ? undefined : differing);
     if (page === undefined) return;
     stream.addPiece({ partition, term, changes: page.changes, isFirst: false, inPlace });
     stream.setProgress(partition, {
@@ -348,12 +348,12 @@ export class CatchUpSender implements CatchUpDriver {
    * Returns the keys that the leader or the follower changed since the follower's last known commit, or `undefined` if
    * some are not known.
    */
-  #changedKeys({ backlog }: LeaderState, { commit, tail }: Inventory): Keys[] | undefined {
-    const { copies, flaws, probe } = this.#context;
+  #changedKeys({ backlog }: LeaderState, { commit, tail }: ReplicaInventory): EncodedKeys[] | undefined {
+    const { store, flaws, probe } = this.#context;
     const missed = backlog.reaches(commit) ? [] : backlog.missed?.after(commit);
     if (missed === undefined) return undefined;
     probe.reached(missed.length > 0 ? 'leader: missed keys are sent' : 'leader: a long backlog is sent');
-    const recent = copies.keySet();
+    const recent = store.keySet();
     for (const keys of backlog.after(commit)) recent.add(keys);
     if (!flaws.catchUpWithoutTail) recent.add(tail);
     return flaws.missedKeysIgnored ? recent.lists() : [...missed, ...recent.lists()];
@@ -362,14 +362,14 @@ export class CatchUpSender implements CatchUpDriver {
   #sendChanged(
     stream: OutgoingStream,
     { partition, term }: LeaderState,
-    progress: InPhase<'sending-pieces'>,
-    changed: Keys[],
+    progress: ProgressInPhase<'sending-pieces'>,
+    changed: EncodedKeys[],
   ): void {
     const keys = changed.at(-1);
     // Send a chunk even if there are no changed keys. The leader needs the round trip: before the acknowledgement
     // arrives, it learns whether the follower has discarded its data since last reporting its state. In that case,
     // sending only the changed keys would not be enough.
-    const page = keys === undefined ? NO_KEYS : this.#context.copies.pageOfKeys(partition, keys);
+    const page = keys === undefined ? NO_KEYS : this.#context.store.pageOfKeys(partition, keys);
     if (page === undefined) return;
     changed.pop();
     if (page.rest !== undefined) changed.push(page.rest);
@@ -380,7 +380,7 @@ export class CatchUpSender implements CatchUpDriver {
   #sendCatchUp(
     stream: OutgoingStream,
     { partition, replica, term }: LeaderState,
-    since: Position,
+    since: LogPosition,
     changes: Changes,
     isOld: boolean,
   ): void {
@@ -389,8 +389,8 @@ export class CatchUpSender implements CatchUpDriver {
     assert(compareTerms(term, replica.promised) === 0, 'I1: a leader has promised no higher term');
     if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendAppend();
     if (isOld && replica.copy.state !== 'old') stream.addSettled(partition);
-    const missed = requests.after(since, LEADER_LIMITS.catchUpReplyBytes);
-    const omitted = missed.splice(0, Math.max(0, missed.length - LEADER_LIMITS.catchUpRequests));
+    const missed = requests.after(since, REPLICATION_LIMITS.catchUpReplyBytes);
+    const omitted = missed.splice(0, Math.max(0, missed.length - REPLICATION_LIMITS.catchUpRequests));
     stream.addCatchUp({
       partition,
       term,

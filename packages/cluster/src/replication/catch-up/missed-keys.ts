@@ -9,19 +9,19 @@
  * 2. All sets on a node share one memory budget. A set that would exceed the budget is discarded as a whole, never in
  *    part.
  */
-import type { Keys, KeySet } from '../changes.ts';
-import { comparePositions, type Position } from '../position.ts';
+import type { EncodedKeys, KeySet } from '../changes.ts';
+import { comparePositions, type LogPosition } from '../position.ts';
 
 export interface KeyBudget {
   freeBytes: number;
 }
 
 export class MissedKeys {
-  readonly since: Position;
+  readonly since: LogPosition;
   readonly #budget: KeyBudget;
   #keys: KeySet | undefined;
 
-  constructor(since: Position, keys: KeySet, budget: KeyBudget) {
+  constructor(since: LogPosition, keys: KeySet, budget: KeyBudget) {
     this.since = since;
     this.#keys = keys;
     this.#budget = budget;
@@ -36,7 +36,7 @@ export class MissedKeys {
     return this.#keys?.sizeBytes ?? 0;
   }
 
-  add(keys: Keys): void {
+  add(keys: EncodedKeys): void {
     const before = this.sizeBytes;
     this.#keys?.add(keys);
     if (this.sizeBytes - before > Math.max(this.#budget.freeBytes, 0)) this.#keys = undefined;
@@ -47,7 +47,7 @@ export class MissedKeys {
    * Returns the keys that changed after this log position and are no longer in the replica's list of recent changes.
    * The result may include keys that changed earlier. Returns undefined if the set does not have all such keys.
    */
-  after(position: Position): Keys[] | undefined {
+  after(position: LogPosition): EncodedKeys[] | undefined {
     return comparePositions(this.since, position) <= 0 ? this.#keys?.lists() : undefined;
   }
 }

@@ -8,12 +8,12 @@
  *    keys after the SSTables.
  * 3. If too many keys change, the leader finds them by comparing the two replicas instead.
  */
-import type { Keys, Transfer } from '../changes.ts';
+import type { EncodedKeys, TableTransfer } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
-import type { Remainder } from '../leader/outgoing-stream.ts';
-import { commitOf } from '../marks.ts';
-import type { Position } from '../position.ts';
+import type { RecordsAfterTransfer } from '../leader/outgoing-stream.ts';
+import { commitPositionOf } from '../persisted-state.ts';
+import type { LogPosition } from '../position.ts';
 
 /**
  * Maximum total size of the changed keys recorded during an SSTable transfer. The keys are later processed one by one
@@ -24,32 +24,32 @@ const MAX_KEYS_BYTES = 1024 * 1024;
 export class TransferTracker {
   readonly #context: ProtocolContext;
   readonly #state: LeaderState;
-  readonly #transfer: Transfer;
+  readonly #transfer: TableTransfer;
   /** The changed keys, or `undefined` if some of them could not be tracked. */
-  #keys: Keys[] | undefined = [];
+  #keys: EncodedKeys[] | undefined = [];
   #keysBytes = 0;
   /** The log position up to which changed keys have been recorded. */
-  #noted: Position;
+  #noted: LogPosition;
 
-  constructor(context: ProtocolContext, state: LeaderState, transfer: Transfer) {
+  constructor(context: ProtocolContext, state: LeaderState, transfer: TableTransfer) {
     this.#context = context;
     this.#state = state;
     this.#transfer = transfer;
-    this.#noted = commitOf(state.replica.copy);
+    this.#noted = commitPositionOf(state.replica.copy);
   }
 
   /**
    * Checks the progress of the SSTable transfer; call it at the end of each event-loop turn. Returns `undefined` while
    * the transfer is running. Afterwards it returns the keys and ranges that must still be sent as records.
    */
-  poll(): Remainder | 'failed' | undefined {
-    const { copies, probe } = this.#context;
+  poll(): RecordsAfterTransfer | 'failed' | undefined {
+    const { store, probe } = this.#context;
     const { hasBegun, left } = this.#transfer;
     if (hasBegun) this.#note();
-    else this.#noted = commitOf(this.#state.replica.copy);
+    else this.#noted = commitPositionOf(this.#state.replica.copy);
     if (left === undefined || left === 'failed') return left;
     if (this.#keys === undefined) probe.reached('leader: too much changed beside a transfer');
-    const tail = copies.eachKey([...(this.#keys ?? []), ...this.#state.replica.tail()]);
+    const tail = store.eachKey([...(this.#keys ?? []), ...this.#state.replica.tail()]);
     return { tail, comparison: this.#keys === undefined ? undefined : { differing: left } };
   }
 

@@ -7,15 +7,15 @@ import { CodecError } from '@torc/base/errors';
 import { ItemReader } from './item-reader.ts';
 import { ItemWriter } from './item-writer.ts';
 import * as items from './items.ts';
-import { LEADER_LIMITS as LIMITS } from './limits.ts';
-import type { StreamName } from '../marks.ts';
-import type { Ack, Ballot, Append, HintMessage, Message, Receipt } from '../messages.ts';
+import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
+import type { ReplicationStreamId } from '../persisted-state.ts';
+import type { Ack, ElectionMessage, Append, HintMessage, Message, PiggybackedAck } from '../messages.ts';
 
 const VERSION = 1;
 /** A message type is encoded as its index in this list. */
 const TYPES = ['append', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
 /** If the message fits into `scratch`, the result is a view of it, valid until `scratch` is reused. */
-export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array {
+export function encodeReplicationMessage(message: Message, scratch?: Uint8Array): Uint8Array {
   const writer = new ItemWriter(scratch);
   writer.u8(VERSION);
   writer.u8(TYPES.indexOf(message.type));
@@ -25,7 +25,7 @@ export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array
   return writer.written;
 }
 
-export function decodeLeader(bytes: Uint8Array): Message {
+export function decodeReplicationMessage(bytes: Uint8Array): Message {
   const reader: ItemReader = new ItemReader(bytes);
   if (bytes.length > LIMITS.messageBytes) throw reader.error(`too large: ${bytes.length} bytes`);
   const version = reader.u8();
@@ -74,13 +74,13 @@ function writeAppend(writer: ItemWriter, append: Append): void {
   writer.list(append.left, items.writePartition);
   writer.entries(append.entries);
   writer.list(append.probes, items.writeProbe);
-  writer.list(append.pieces, items.writePiece);
+  writer.list(append.pieces, items.writeFullCopyChunk);
   writer.list(append.catchUps, items.writeCatchUp);
   writer.list(append.handOvers, items.writePartitionTerm);
   writer.number(append.horizon);
   writer.list(append.settled, items.writePartition);
-  writer.list(append.requests, items.writeAppendRequest);
-  if (writer.flag(append.receipt !== undefined)) writeReceipt(writer, append.receipt as Receipt);
+  writer.list(append.requests, items.writeReplicatedRequest);
+  if (writer.flag(append.receipt !== undefined)) writeReceipt(writer, append.receipt as PiggybackedAck);
 }
 
 function readAppend(reader: ItemReader): Append {
@@ -94,23 +94,23 @@ function readAppend(reader: ItemReader): Append {
     left: reader.list(items.readPartition),
     entries: reader.entries(),
     probes: reader.list(items.readProbe),
-    pieces: reader.list(items.readPiece),
+    pieces: reader.list(items.readFullCopyChunk),
     catchUps: reader.list(items.readCatchUp),
     handOvers: reader.list(items.readPartitionTerm),
     horizon: reader.number(),
     settled: reader.list(items.readPartition),
-    requests: reader.list(items.readAppendRequest),
+    requests: reader.list(items.readReplicatedRequest),
     receipt: reader.flag() ? readReceipt(reader) : undefined,
   };
 }
 
-function writeReceipt(writer: ItemWriter, { stream, number, echoMs }: Receipt): void {
+function writeReceipt(writer: ItemWriter, { stream, number, echoMs }: PiggybackedAck): void {
   writeStream(writer, stream);
   writer.varint(number);
   writer.f64(echoMs);
 }
 
-function readReceipt(reader: ItemReader): Receipt {
+function readReceipt(reader: ItemReader): PiggybackedAck {
   return { stream: readStream(reader), number: reader.varint(), echoMs: reader.timeMs() };
 }
 
@@ -118,7 +118,7 @@ function writeAck(writer: ItemWriter, ack: Ack): void {
   writeReceipt(writer, ack);
   writer.list(ack.rejected, items.writePartitionTerm);
   writer.list(ack.inventories, items.writeProbeReply);
-  writer.list(ack.offers, items.writeOffer);
+  writer.list(ack.offers, items.writeMergePage);
   writer.number(ack.condition);
 }
 
@@ -131,23 +131,23 @@ function readAck(reader: ItemReader): Ack {
     echoMs,
     rejected: reader.list(items.readPartitionTerm),
     inventories: reader.list(items.readProbeReply),
-    offers: reader.list(items.readOffer),
+    offers: reader.list(items.readMergePage),
     condition: reader.number(),
   };
 }
 
-function writeBallot(writer: ItemWriter, ballot: Ballot): void {
+function writeBallot(writer: ItemWriter, ballot: ElectionMessage): void {
   writer.list(ballot.voteRequests, items.writeVoteRequest);
   writer.list(ballot.votes, items.writeVote);
-  writer.list(ballot.refusals, items.writeRefusal);
+  writer.list(ballot.refusals, items.writeVoteRefusal);
 }
 
-function readBallot(reader: ItemReader): Ballot {
+function readBallot(reader: ItemReader): ElectionMessage {
   return {
     type: 'ballot',
     voteRequests: reader.list(items.readVoteRequest),
     votes: reader.list(items.readVote),
-    refusals: reader.list(items.readRefusal),
+    refusals: reader.list(items.readVoteRefusal),
   };
 }
 
@@ -155,7 +155,7 @@ function writeHints(writer: ItemWriter, hints: HintMessage): void {
   writer.list(hints.keep, items.writeHint);
   writer.list(hints.kept, items.writeRequestId);
   writer.list(hints.give, items.writeHint);
-  writer.list(hints.taken, items.writeTaken);
+  writer.list(hints.taken, items.writeHintCommit);
 }
 
 function readHints(reader: ItemReader): HintMessage {
@@ -164,15 +164,15 @@ function readHints(reader: ItemReader): HintMessage {
     keep: reader.list(items.readHint),
     kept: reader.list(items.readRequestId),
     give: reader.list(items.readHint),
-    taken: reader.list(items.readTaken),
+    taken: reader.list(items.readHintCommit),
   };
 }
 
-function writeStream(writer: ItemWriter, { boot, count }: StreamName): void {
+function writeStream(writer: ItemWriter, { boot, count }: ReplicationStreamId): void {
   writer.varint(boot);
   writer.varint(count);
 }
 
-function readStream(reader: ItemReader): StreamName {
+function readStream(reader: ItemReader): ReplicationStreamId {
   return { boot: reader.varint(), count: reader.varint() };
 }

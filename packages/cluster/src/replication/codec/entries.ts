@@ -80,11 +80,11 @@ export class EntriesWriter {
   /** Removes a partition's entries from those not yet taken. */
   remove(partition: number): void {
     const [indexAt, changesAt] = [this.#indexAt, this.#changesAt];
-    const kept = unpack(this.take()).filter((entry) => entry.partition !== partition);
+    const kept = unpackEntries(this.take()).filter((entry) => entry.partition !== partition);
     this.#goBack(indexAt, changesAt);
     // Copy the remaining entries before adding them again, because `add` overwrites the buffer that they point into.
-    const copies = kept.map((entry) => ({ ...entry, changes: entry.changes.slice() }));
-    for (const entry of copies) this.add(entry.partition, rangeOf(entry.changes));
+    const cloned = kept.map((entry) => ({ ...entry, changes: entry.changes.slice() }));
+    for (const entry of cloned) this.add(entry.partition, rangeOf(entry.changes));
   }
 
   /** Call when all entries have been sent. The next `add` overwrites them. */
@@ -102,7 +102,7 @@ export class EntriesWriter {
 }
 
 /** Decodes the entries into one object each. Too slow for the hot path. */
-export function unpack({ index, changes }: Entries): Entry[] {
+export function unpackEntries({ index, changes }: Entries): Entry[] {
   const entries: Entry[] = [];
   for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {
     const end = readU32(index, at + 4);
@@ -119,7 +119,7 @@ export function partitionAt({ index }: Entries, offset: number): number {
   return readU32(index, at);
 }
 
-export function pack(entries: readonly Entry[]): Entries {
+export function packEntries(entries: readonly Entry[]): Entries {
   const writer = new EntriesWriter();
   for (const { partition, changes } of entries) writer.add(partition, rangeOf(changes));
   return writer.take();

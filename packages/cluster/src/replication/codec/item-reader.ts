@@ -2,8 +2,8 @@
 import { ByteReader } from '@torc/base/byte-reader';
 import { readU32 } from '@torc/base/bytes';
 import { type Entries, INDEX_BYTES, NO_ENTRIES } from './entries.ts';
-import { LEADER_LIMITS as LIMITS } from './limits.ts';
-import { NOWHERE, type Position } from '../position.ts';
+import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
+import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
 export type ReadItem<T> = (reader: ItemReader, before: T | undefined) => T;
@@ -95,7 +95,7 @@ export class ItemReader extends ByteReader {
     return term;
   }
 
-  position(before: Position = NOWHERE): Position {
+  position(before: LogPosition = ZERO_POSITION): LogPosition {
     return { term: this.term(before.term), number: this.number(before.number) };
   }
 

@@ -6,8 +6,8 @@
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { type Entries, INDEX_BYTES } from './entries.ts';
-import { LEADER_LIMITS as LIMITS } from './limits.ts';
-import { NOWHERE, type Position } from '../position.ts';
+import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
+import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
 export type WriteItem<T> = (writer: ItemWriter, item: T, before: T | undefined) => void;
@@ -90,7 +90,7 @@ export class ItemWriter extends ByteWriter {
    * Writes a log position as two fields, its term and its log index, so that either can be omitted if it equals the
    * previous item's. Partitions in one replication stream share their log indexes, but each has its own term.
    */
-  position({ term, number }: Position, before: Position = NOWHERE): void {
+  position({ term, number }: LogPosition, before: LogPosition = ZERO_POSITION): void {
     this.term(term, before.term);
     this.number(number, before.number);
   }

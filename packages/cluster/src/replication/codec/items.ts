@@ -5,25 +5,25 @@
 import { assert } from '@torc/base/assert';
 import type { ItemReader } from './item-reader.ts';
 import type { ItemWriter } from './item-writer.ts';
-import { LEADER_LIMITS as LIMITS } from './limits.ts';
-import type { CopyState } from '../marks.ts';
+import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
+import type { ReplicaDataStatus } from '../persisted-state.ts';
 import type {
   Ack,
   VoteRequest,
   RequestId,
-  AppendRequest,
+  ReplicatedRequest,
   Hint,
   ProbeRequest,
-  Inventory,
+  ReplicaInventory,
   CatchUp,
-  KeptReply,
+  SavedReply,
   LoggedRequest,
-  Offer,
-  Piece,
+  MergePage,
+  FullCopyChunk,
   PartitionTerm,
   RefusalReason,
   VoteRefusal,
-  Taken,
+  HintCommit,
   Vote,
 } from '../messages.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
@@ -31,7 +31,7 @@ import { compareTerms, NO_TERM, type Term } from '../term.ts';
 type ProbeReply = Ack['inventories'][number];
 
 /** A replica state or a refusal reason is encoded as its index in the corresponding list below. */
-const STATES: readonly [CopyState, ...CopyState[]] = ['whole', 'behind', 'empty', 'old', 'damaged'];
+const STATES: readonly [ReplicaDataStatus, ...ReplicaDataStatus[]] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 const REASONS: readonly [RefusalReason, ...RefusalReason[]] = ['term', 'ahead', 'lease', 'placement', 'cannot'];
 
 export function writeVoteRequest(writer: ItemWriter, request: VoteRequest, before: VoteRequest | undefined): void {
@@ -53,7 +53,8 @@ export function readVoteRequest(reader: ItemReader, before: VoteRequest | undefi
 export function writeVote(writer: ItemWriter, vote: Vote, before: Vote | undefined): void {
   assert(vote.isPreVote === (vote.inventory === undefined), 'a vote has an inventory, and a pre-vote has none');
   writePartitionTerm(writer, vote, before);
-  if (writer.flag(vote.inventory !== undefined)) writeInventory(writer, vote.inventory as Inventory, before?.inventory);
+  if (writer.flag(vote.inventory !== undefined))
+    writeInventory(writer, vote.inventory as ReplicaInventory, before?.inventory);
 }
 
 export function readVote(reader: ItemReader, before: Vote | undefined): Vote {
@@ -62,7 +63,7 @@ export function readVote(reader: ItemReader, before: Vote | undefined): Vote {
   return { partition, term, isPreVote: inventory === undefined, inventory };
 }
 
-export function writeRefusal(writer: ItemWriter, refusal: VoteRefusal, before: VoteRefusal | undefined): void {
+export function writeVoteRefusal(writer: ItemWriter, refusal: VoteRefusal, before: VoteRefusal | undefined): void {
   writePartitionTerm(writer, refusal, before);
   writer.oneOf(REASONS, refusal.reason, before?.reason);
   writer.term(refusal.promised, before?.promised);
@@ -70,7 +71,7 @@ export function writeRefusal(writer: ItemWriter, refusal: VoteRefusal, before: V
   writer.durationMs(refusal.waitMs, before?.waitMs);
 }
 
-export function readRefusal(reader: ItemReader, before: VoteRefusal | undefined): VoteRefusal {
+export function readVoteRefusal(reader: ItemReader, before: VoteRefusal | undefined): VoteRefusal {
   return {
     ...readPartitionTerm(reader, before),
     reason: reader.oneOf(REASONS, before?.reason),
@@ -80,17 +81,17 @@ export function readRefusal(reader: ItemReader, before: VoteRefusal | undefined)
   };
 }
 
-export function writeAppendRequest(
+export function writeReplicatedRequest(
   writer: ItemWriter,
-  request: AppendRequest,
-  before: AppendRequest | undefined,
+  request: ReplicatedRequest,
+  before: ReplicatedRequest | undefined,
 ): void {
   writer.partition(request.partition, before?.partition);
   writeRequestId(writer, request.id, before?.id);
   writer.blob(request.reply);
 }
 
-export function readAppendRequest(reader: ItemReader, before: AppendRequest | undefined): AppendRequest {
+export function readReplicatedRequest(reader: ItemReader, before: ReplicatedRequest | undefined): ReplicatedRequest {
   const partition = reader.partition(before?.partition);
   return { partition, id: readRequestId(reader, before?.id), reply: readReply(reader) };
 }
@@ -117,25 +118,25 @@ export function readProbe(reader: ItemReader, before: ProbeRequest | undefined):
   return { ...probe, from: reader.flag() ? reader.blob() : undefined };
 }
 
-export function writeOffer(writer: ItemWriter, offer: Offer, before: Offer | undefined): void {
+export function writeMergePage(writer: ItemWriter, offer: MergePage, before: MergePage | undefined): void {
   writePartitionTerm(writer, offer, before);
   writer.blob(offer.changes);
   if (writer.flag(offer.next !== undefined)) writer.blob(offer.next as Uint8Array);
 }
 
-export function readOffer(reader: ItemReader, before: Offer | undefined): Offer {
+export function readMergePage(reader: ItemReader, before: MergePage | undefined): MergePage {
   const probe = readPartitionTerm(reader, before);
   return { ...probe, changes: reader.blob(), next: reader.flag() ? reader.blob() : undefined };
 }
 
-export function writePiece(writer: ItemWriter, piece: Piece, before: Piece | undefined): void {
+export function writeFullCopyChunk(writer: ItemWriter, piece: FullCopyChunk, before: FullCopyChunk | undefined): void {
   writePartitionTerm(writer, piece, before);
   writer.blob(piece.changes);
   writer.flag(piece.isFirst);
   writer.flag(piece.inPlace);
 }
 
-export function readPiece(reader: ItemReader, before: Piece | undefined): Piece {
+export function readFullCopyChunk(reader: ItemReader, before: FullCopyChunk | undefined): FullCopyChunk {
   return {
     ...readPartitionTerm(reader, before),
     changes: reader.blob(),
@@ -173,7 +174,7 @@ function readLoggedRequest(reader: ItemReader, before: LoggedRequest | undefined
   return { id, stamp: reader.number(before?.stamp), reply: readReply(reader) };
 }
 
-function readReply(reader: ItemReader): KeptReply {
+function readReply(reader: ItemReader): SavedReply {
   const reply = reader.blob();
   reader.require(reply.length <= LIMITS.replyBytes, 'a replicated command reply is too large');
   return reply;
@@ -195,12 +196,12 @@ export function readHint(reader: ItemReader, before: Hint | undefined): Hint {
   };
 }
 
-export function writeTaken(writer: ItemWriter, taken: Taken, before: Taken | undefined): void {
+export function writeHintCommit(writer: ItemWriter, taken: HintCommit, before: HintCommit | undefined): void {
   writeRequestId(writer, taken.id, before?.id);
   writer.position(taken.at, before?.at);
 }
 
-export function readTaken(reader: ItemReader, before: Taken | undefined): Taken {
+export function readHintCommit(reader: ItemReader, before: HintCommit | undefined): HintCommit {
   return { id: readRequestId(reader, before?.id), at: reader.position(before?.at) };
 }
 
@@ -238,14 +239,14 @@ export function readProbeReply(reader: ItemReader, before: ProbeReply | undefine
   };
 }
 
-function writeInventory(writer: ItemWriter, inventory: Inventory, before: Inventory | undefined): void {
+function writeInventory(writer: ItemWriter, inventory: ReplicaInventory, before: ReplicaInventory | undefined): void {
   writer.oneOf(STATES, inventory.state, before?.state);
   writer.position(inventory.commit, before?.commit);
   writer.blob(inventory.tail);
   writer.number(inventory.base, before?.base);
 }
 
-function readInventory(reader: ItemReader, before: Inventory | undefined): Inventory {
+function readInventory(reader: ItemReader, before: ReplicaInventory | undefined): ReplicaInventory {
   return {
     state: reader.oneOf(STATES, before?.state),
     commit: reader.position(before?.commit),

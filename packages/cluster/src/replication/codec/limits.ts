@@ -2,7 +2,7 @@
  * Limits of the protocol's messages (`docs/internals/protocols/leader-messages.md`), enforced by both sender and
  * receiver.
  */
-export const LEADER_LIMITS = {
+export const REPLICATION_LIMITS = {
   /**
    * Maximum size of a replication message. It is one MiB below the transport's limit, to leave room for the message's
    * envelope.

@@ -2,17 +2,17 @@
  * Estimates the size of the items in replication messages. Splits election messages, hints and acknowledgements that
  * would exceed the message size limit.
  */
-import type { Changes, Keys } from '../changes.ts';
-import type { KeptReply, LoggedRequest } from '../messages.ts';
+import type { Changes, EncodedKeys } from '../changes.ts';
+import type { SavedReply, LoggedRequest } from '../messages.ts';
 
 /** Estimated size of a decoded item, without its payload. */
 export const ITEM_BYTES = 100;
 
 interface Item {
   readonly changes?: Changes;
-  readonly reply?: KeptReply;
+  readonly reply?: SavedReply;
   readonly requests?: readonly LoggedRequest[];
-  readonly inventory?: { readonly tail: Keys } | undefined;
+  readonly inventory?: { readonly tail: EncodedKeys } | undefined;
 }
 
 export function sizeOf({ changes, requests, inventory, reply }: Item): number {
@@ -21,13 +21,13 @@ export function sizeOf({ changes, requests, inventory, reply }: Item): number {
   return bytes + (inventory?.tail.length ?? 0);
 }
 
-/** Splits the items into batches of at most `mostBytes`. An item larger than that forms a batch of its own. */
-function* portions<T extends object>(items: readonly T[], mostBytes: number): Generator<T[]> {
+/** Splits the items into batches of at most `maxBytes`. An item larger than that forms a batch of its own. */
+function* portions<T extends object>(items: readonly T[], maxBytes: number): Generator<T[]> {
   let portion: T[] = [];
   let bytes = 0;
   for (const item of items) {
     const more = sizeOf(item);
-    if (portion.length > 0 && bytes + more > mostBytes) {
+    if (portion.length > 0 && bytes + more > maxBytes) {
       yield portion;
       [portion, bytes] = [[], 0];
     }
@@ -43,15 +43,15 @@ function* portions<T extends object>(items: readonly T[], mostBytes: number): Ge
  */
 export function* splitMessage<T extends { readonly [name in keyof T]: readonly object[] }>(
   lists: T,
-  mostBytes: number,
+  maxBytes: number,
 ): Generator<T> {
   const all: (readonly object[])[] = Object.values(lists);
-  if ([...portions(all.flat(), mostBytes)].length === 1) {
+  if ([...portions(all.flat(), maxBytes)].length === 1) {
     yield lists;
     return;
   }
   const none = Object.fromEntries(Object.keys(lists).map((name) => [name, []]));
   for (const [name, list] of Object.entries<readonly object[]>(lists)) {
-    for (const portion of portions(list, mostBytes)) yield { ...none, [name]: portion } as unknown as T;
+    for (const portion of portions(list, maxBytes)) yield { ...none, [name]: portion } as unknown as T;
   }
 }

@@ -20,9 +20,9 @@ import type { ProtocolContext } from '../protocol-context.ts';
 import type { Follower } from '../follower/follower.ts';
 import type { IncomingStream } from '../follower/incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
-import { positionOf } from '../marks.ts';
+import { positionOf } from '../persisted-state.ts';
 import {
-  type Ballot,
+  type ElectionMessage,
   type VoteRequest,
   type RefusalReason,
   type VoteRefusal,
@@ -53,7 +53,7 @@ export class Elections {
     this.#follower = follower;
   }
 
-  onBallot(from: number, ballot: Ballot): void {
+  onBallot(from: number, ballot: ElectionMessage): void {
     for (const request of ballot.voteRequests) this.#onVoteRequest(from, request);
     for (const vote of ballot.votes) this.#onVote(from, vote);
     for (const refusal of ballot.refusals) this.#onRefusal(from, refusal);

@@ -14,17 +14,23 @@
  *    stream are ignored.
  */
 import { assert } from '@torc/base/assert';
-import { readU32, wordsOf } from '@torc/base/bytes';
+import { readU32, dataViewOf } from '@torc/base/bytes';
 import { Backlog } from '../backlog.ts';
 import type { Changes } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
-import { type Entry, INDEX_BYTES, pack, unpack } from '../codec/entries.ts';
+import { type Entry, INDEX_BYTES, packEntries, unpackEntries } from '../codec/entries.ts';
 import { IncomingStream, NO_BATCH } from './incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
-import { commitOf, compareStreams, horizonOf, stopped, type StreamName } from '../marks.ts';
-import type { Append, ProbeRequest, Inventory, CatchUp, Piece } from '../messages.ts';
-import { NOWHERE, type Position } from '../position.ts';
-import type { Copying, Replica } from '../replica.ts';
+import {
+  commitPositionOf,
+  compareStreams,
+  horizonOf,
+  detachedFromStream,
+  type ReplicationStreamId,
+} from '../persisted-state.ts';
+import type { Append, ProbeRequest, ReplicaInventory, CatchUp, FullCopyChunk } from '../messages.ts';
+import { ZERO_POSITION, type LogPosition } from '../position.ts';
+import type { FullCopyProgress, Replica } from '../replica.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -36,10 +42,10 @@ export class Follower {
   readonly #startElection: (replica: Replica, released: Term) => void;
   readonly #incoming = new Map<number, IncomingStream>();
   /** The streams with a pending acknowledgement. */
-  readonly #owing: IncomingStream[] = [];
+  readonly #pendingAcks: IncomingStream[] = [];
   readonly #promisedIn = (partition: number): Term => this.#context.replicas.get(partition)?.promised ?? NO_TERM;
   /** For each node, the most recent replication stream from it that has ended. */
-  readonly #ended = new Map<number, StreamName>();
+  readonly #ended = new Map<number, ReplicationStreamId>();
 
   constructor(context: ProtocolContext, leader: Leader, request: (replica: Replica, released: Term) => void) {
     this.#context = context;
@@ -50,17 +56,17 @@ export class Follower {
   onAppend(from: number, append: Append): void {
     const incoming = this.#streamOf(from, append);
     if (incoming === undefined) return;
-    for (const partition of append.left) this.#onLeft(incoming, partition);
+    for (const partition of append.left) this.#onLeaderSteppedDown(incoming, partition);
     for (const partition of append.settled) this.#onSettled(incoming, partition, append.number);
     if (append.entries.index.length > 0) this.#onEntries(incoming, append);
     for (const probe of append.probes) this.#onProbe(incoming, probe);
     for (const piece of append.pieces) this.#onPiece(incoming, piece, append);
     for (const catchUp of append.catchUps) this.#onCatchUp(incoming, catchUp, append);
-    const { copies } = this.#context;
+    const { store } = this.#context;
     if (incoming.advance(append)) {
-      copies.markStream(incoming.mark);
-      if (!incoming.owesAck) this.#owing.push(incoming);
-      incoming.scheduleAck(copies.batch, append.number, append.sentMs);
+      store.markStream(incoming.mark);
+      if (!incoming.owesAck) this.#pendingAcks.push(incoming);
+      incoming.scheduleAck(store.batch, append.number, append.sentMs);
     } else {
       incoming.scheduleAck(NO_BATCH, append.number, append.sentMs);
       this.#acknowledge(incoming, NO_BATCH);
@@ -76,7 +82,7 @@ export class Follower {
     const incoming = this.#incoming.get(node);
     if (incoming === undefined) return;
     this.#incoming.delete(node);
-    if (incoming.owesAck) this.#owing.splice(this.#owing.indexOf(incoming), 1);
+    if (incoming.owesAck) this.#pendingAcks.splice(this.#pendingAcks.indexOf(incoming), 1);
     this.#ended.set(node, incoming.mark.name);
     const { nowMs, options, replicas } = this.#context;
     const leaseLeftMs = Math.max(incoming.leaseEndMs - nowMs, 0);
@@ -89,7 +95,7 @@ export class Follower {
   }
 
   durable(batch: number): void {
-    const owing = this.#owing;
+    const owing = this.#pendingAcks;
     let kept = 0;
     for (const incoming of owing) {
       this.#acknowledge(incoming, batch);
@@ -111,11 +117,11 @@ export class Follower {
    * full disk) or of a rejected partition.
    */
   acknowledgeAgain(): void {
-    const { copies } = this.#context;
+    const { store } = this.#context;
     for (const incoming of this.#incoming.values()) {
-      copies.markStream(incoming.mark);
-      if (!incoming.owesAck) this.#owing.push(incoming);
-      incoming.repeatAck(copies.batch);
+      store.markStream(incoming.mark);
+      if (!incoming.owesAck) this.#pendingAcks.push(incoming);
+      incoming.repeatAck(store.batch);
     }
   }
 
@@ -138,12 +144,12 @@ export class Follower {
     assert(replica.copy.stream === undefined || flaws.positionRises, 'I3: a promise freezes the position');
   }
 
-  inventoryOf(replica: Replica): Inventory {
-    const { copies, options } = this.#context;
+  inventoryOf(replica: Replica): ReplicaInventory {
+    const { store, options } = this.#context;
     const { state } = replica.copy;
     if (state === 'old') return this.#oldInventory(replica);
-    const commit = commitOf(replica.copy);
-    const tail = copies.keysOf(replica.tail());
+    const commit = commitPositionOf(replica.copy);
+    const tail = store.keysOf(replica.tail());
     // If the list of uncommitted keys does not fit into a message, report the replica as `behind`, so that the leader
     // sends a full copy.
     if (tail.length > options.messageBytes) return { state: 'behind', commit, tail: NOTHING, base: 0 };
@@ -155,11 +161,11 @@ export class Follower {
    * The report has the digest of the replica's contents at startup, and the keys changed since then. If the list of
    * keys is incomplete or too large, both the digest and the list are omitted.
    */
-  #oldInventory({ backlog, base }: Replica): Inventory {
-    const { copies, options } = this.#context;
-    const tail = copies.keysOf(backlog.after(NOWHERE));
-    const isKnown = backlog.reaches(NOWHERE) && tail.length <= options.messageBytes;
-    return { state: 'old', commit: NOWHERE, tail: isKnown ? tail : NOTHING, base: isKnown ? base : 0 };
+  #oldInventory({ backlog, base }: Replica): ReplicaInventory {
+    const { store, options } = this.#context;
+    const tail = store.keysOf(backlog.after(ZERO_POSITION));
+    const isKnown = backlog.reaches(ZERO_POSITION) && tail.length <= options.messageBytes;
+    return { state: 'old', commit: ZERO_POSITION, tail: isKnown ? tail : NOTHING, base: isKnown ? base : 0 };
   }
 
   #streamOf(from: number, { stream }: Append): IncomingStream | undefined {
@@ -177,7 +183,7 @@ export class Follower {
     return incoming;
   }
 
-  #onLeft(incoming: IncomingStream, partition: number): void {
+  #onLeaderSteppedDown(incoming: IncomingStream, partition: number): void {
     const { replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica !== undefined && this.#follows(replica, incoming)) {
@@ -194,9 +200,9 @@ export class Follower {
 
   /** Applies the entries of all caught-up partitions in one call to storage. Usually that is all of the entries. */
   #onEntries(incoming: IncomingStream, { requests, entries, number, stamp }: Append): void {
-    const { copies, options, replicas } = this.#context;
+    const { store, options, replicas } = this.#context;
     const { changes, index } = entries;
-    const words = wordsOf(changes);
+    const words = dataViewOf(changes);
     let areAll = true;
     for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {
       const partition = readU32(index, at);
@@ -212,8 +218,10 @@ export class Follower {
       start = end;
     }
     const termIn = (partition: number): Term | undefined => replicatedTerm(replicas.get(partition), incoming);
-    const taken = areAll ? entries : pack(unpack(entries).filter(({ partition }) => termIn(partition) !== undefined));
-    copies.putAll(taken, (partition) => ({ term: termIn(partition) as Term, number }));
+    const taken = areAll
+      ? entries
+      : packEntries(unpackEntries(entries).filter(({ partition }) => termIn(partition) !== undefined));
+    store.putAll(taken, (partition) => ({ term: termIn(partition) as Term, number }));
     for (const request of requests) {
       const term = termIn(request.partition);
       if (term !== undefined) replicas.get(request.partition)?.logRequest(request, { term, number }, stamp, options);
@@ -247,16 +255,16 @@ export class Follower {
    * can change the replica before the catch-up arrives.
    */
   #onProbe(incoming: IncomingStream, { partition, term, from }: ProbeRequest): void {
-    const replica = this.#acceptable(incoming, partition, term);
+    const replica = this.#replicaIfAccepted(incoming, partition, term);
     if (replica === undefined) return;
     if (!this.#context.flaws.inventoryUnpromised) this.promise(replica, term);
     incoming.rejected.delete(partition);
-    const { copies } = this.#context;
-    if (from === undefined) return incoming.reportInventory(copies.batch, partition, term, this.inventoryOf(replica));
-    const page = copies.page(partition, from.length === 0 ? undefined : from);
+    const { store } = this.#context;
+    if (from === undefined) return incoming.reportInventory(store.batch, partition, term, this.inventoryOf(replica));
+    const page = store.page(partition, from.length === 0 ? undefined : from);
     // The page of records is undefined while its disk blocks are being loaded. Send nothing then; the leader will ask
     // again.
-    if (page !== undefined) incoming.reportOffer(copies.batch, { partition, term, ...page });
+    if (page !== undefined) incoming.reportOffer(store.batch, { partition, term, ...page });
   }
 
   /**
@@ -270,26 +278,26 @@ export class Follower {
     const { copying, term } = replica.role;
     if (copying !== undefined) return this.#markBehind(replica, incoming, { term, number });
     replica.copy = { ...replica.copy, state: 'whole' };
-    this.#context.copies.markPartition(partition, replica.mark);
+    this.#context.store.markPartition(partition, replica.mark);
   }
 
   /**
    * Puts a replica in the state `behind` before the leader overwrites its records in place. In that state the replica's
    * log position no longer describes its records, so elections must not rely on it.
    */
-  #markBehind(replica: Replica, { mark }: IncomingStream, at: Position): void {
+  #markBehind(replica: Replica, { mark }: IncomingStream, at: LogPosition): void {
     assert(replica.role.kind === 'follower', 'I3: only its leader replaces a copy');
-    const { commit, horizon } = stopped(replica.copy);
+    const { commit, horizon } = detachedFromStream(replica.copy);
     replica.copy = { state: 'behind', at, commit, horizon, stream: mark };
-    this.#context.copies.markPartition(replica.partition, replica.mark);
+    this.#context.store.markPartition(replica.partition, replica.mark);
   }
 
   #onPiece(
     incoming: IncomingStream,
-    { partition, term, changes, inPlace, isFirst }: Piece,
+    { partition, term, changes, inPlace, isFirst }: FullCopyChunk,
     { number, settled }: Append,
   ): void {
-    const replica = this.#acceptable(incoming, partition, term);
+    const replica = this.#replicaIfAccepted(incoming, partition, term);
     if (replica === undefined) return;
     const at = { term, number };
     if (isFirst) {
@@ -299,7 +307,7 @@ export class Follower {
       this.#becomeFollower(replica, incoming, term, {
         firstAppend: number,
         staged: isStaged ? [] : undefined,
-        recent: new Backlog(this.#context.copies, at),
+        recent: new Backlog(this.#context.store, at),
       });
       replica.base = 0;
       // A replica in state `old` was restored from a backup or written by an earlier release. By this point the leader
@@ -309,7 +317,7 @@ export class Follower {
       if (inPlace && !isMerged) this.#markBehind(replica, incoming, at);
       else if (!inPlace && !isStaged) {
         replica.copy = { ...replica.copy, stream: incoming.mark };
-        this.#context.copies.markPartition(partition, replica.mark);
+        this.#context.store.markPartition(partition, replica.mark);
       }
     }
     const { role } = replica;
@@ -317,17 +325,17 @@ export class Follower {
     else this.#putOrStage(partition, changes, at, role.copying?.staged);
   }
 
-  #putOrStage(partition: number, changes: Changes, at: Position, staged: Changes[] | undefined): void {
+  #putOrStage(partition: number, changes: Changes, at: LogPosition, staged: Changes[] | undefined): void {
     if (changes.length === 0) return;
-    if (staged === undefined) this.#context.copies.put(partition, changes, at);
+    if (staged === undefined) this.#context.store.put(partition, changes, at);
     else staged.push(changes.slice());
   }
 
   #onCatchUp(incoming: IncomingStream, catchUp: CatchUp, { number, settled, stamp }: Append): void {
     const { partition, term, since, changes, requests } = catchUp;
-    const replica = this.#acceptable(incoming, partition, term);
+    const replica = this.#replicaIfAccepted(incoming, partition, term);
     if (replica === undefined) return;
-    const { copies, flaws } = this.#context;
+    const { store, flaws } = this.#context;
     // The leader computed this catch-up from the state that this replica reported earlier. If the replica has promised
     // another term since then, that report may be out of date, so reject the catch-up.
     if (compareTerms(replica.promised, term) !== 0 && !flaws.inventoryUnpromised && !flaws.lowerTermsTaken) {
@@ -343,7 +351,7 @@ export class Follower {
       return;
     }
     const copying = isFollowing ? role.copying : undefined;
-    for (const part of copying?.staged ?? []) copies.put(partition, part, at);
+    for (const part of copying?.staged ?? []) store.put(partition, part, at);
     this.#putOrStage(partition, changes, at, undefined);
     if (copying === undefined) replica.backlog.replaceAfter(since, at, changes);
     else {
@@ -358,24 +366,24 @@ export class Follower {
     // The replica stores the ids of executed requests in order to recognize retries. Its stored ids remain valid up to
     // the log position `trusted`. After receiving a full copy of the partition, none remain valid: the copy may have
     // undone local writes at any position, even before the commit position `since`.
-    const trusted = copying === undefined || flaws.requestsOutliveCopy ? since : NOWHERE;
+    const trusted = copying === undefined || flaws.requestsOutliveCopy ? since : ZERO_POSITION;
     replica.requests.replaceAfter(flaws.undoneRepliesKept ? at : trusted, at, requests, known);
     const state = isOld && !settled.includes(partition) ? 'old' : 'whole';
     replica.copy = { state, at, commit: since, horizon: horizonOf(replica.copy), stream: incoming.mark };
     this.#becomeFollower(replica, incoming, term, undefined);
-    copies.markPartition(partition, replica.mark);
+    store.markPartition(partition, replica.mark);
     this.#context.onCatchUp?.(copying === undefined && changes.length === 0 ? 'equal' : 'complete');
   }
 
   #onHandOver(incoming: IncomingStream, partition: number, term: Term): void {
     const replica = this.#context.replicas.get(partition);
     if (replica !== undefined && this.#follows(replica, incoming) && compareTerms(replica.promised, term) === 0) {
-      this.#onLeft(incoming, partition);
+      this.#onLeaderSteppedDown(incoming, partition);
       this.#startElection(replica, term);
-    } else this.#onLeft(incoming, partition);
+    } else this.#onLeaderSteppedDown(incoming, partition);
   }
 
-  #becomeFollower(replica: Replica, incoming: IncomingStream, term: Term, copying: Copying | undefined): void {
+  #becomeFollower(replica: Replica, incoming: IncomingStream, term: Term, copying: FullCopyProgress | undefined): void {
     const isCurrent = compareTerms(term, replica.promised) >= 0;
     assert(isCurrent || this.#context.flaws.lowerTermsTaken, 'I3: a leader of a lower term is not followed');
     this.#leader.stepDown(replica);
@@ -393,7 +401,7 @@ export class Follower {
    * Returns the local replica if the leader of `term` may change it. Otherwise returns `undefined`, and adds the
    * partition to those reported to the leader as rejected.
    */
-  #acceptable(incoming: IncomingStream, partition: number, term: Term): Replica | undefined {
+  #replicaIfAccepted(incoming: IncomingStream, partition: number, term: Term): Replica | undefined {
     const { flaws, isDamaged, outbox, replicas, tables } = this.#context;
     const replica = replicas.get(partition);
     const isCurrent = replica?.placement.number === term.placement;

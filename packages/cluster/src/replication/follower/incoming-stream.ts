@@ -4,8 +4,8 @@
  */
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
-import type { StreamMark, StreamName } from '../marks.ts';
-import type { Ack, Append, Inventory, Offer, PartitionTerm } from '../messages.ts';
+import type { PersistedStreamState, ReplicationStreamId } from '../persisted-state.ts';
+import type { Ack, Append, ReplicaInventory, MergePage, PartitionTerm } from '../messages.ts';
 import { splitMessage } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
@@ -23,7 +23,7 @@ interface Due {
 
 export class IncomingStream {
   readonly from: number;
-  readonly mark: StreamMark;
+  readonly mark: PersistedStreamState;
   /** End of the lease granted to the leader, by this node's clock. */
   leaseEndMs = 0;
   /**
@@ -43,10 +43,10 @@ export class IncomingStream {
    */
   #lastChange: number | undefined;
   readonly #due: Due[] = [];
-  readonly #offers: { readonly batch: number; readonly offer: Offer }[] = [];
-  readonly #inventories: { batch: number; partition: number; term: Term; inventory: Inventory }[] = [];
+  readonly #offers: { readonly batch: number; readonly offer: MergePage }[] = [];
+  readonly #inventories: { batch: number; partition: number; term: Term; inventory: ReplicaInventory }[] = [];
 
-  constructor(from: number, name: StreamName) {
+  constructor(from: number, name: ReplicationStreamId) {
     this.from = from;
     this.mark = { from, name, number: 0, committed: 0, horizon: 0 };
   }
@@ -86,11 +86,11 @@ export class IncomingStream {
     this.scheduleAck(batch, this.mark.number, this.#echoMs);
   }
 
-  reportInventory(batch: number, partition: number, term: Term, inventory: Inventory): void {
+  reportInventory(batch: number, partition: number, term: Term, inventory: ReplicaInventory): void {
     this.#inventories.push({ batch, partition, term, inventory });
   }
 
-  reportOffer(batch: number, offer: Offer): void {
+  reportOffer(batch: number, offer: MergePage): void {
     this.#offers.push({ batch, offer });
   }
 
@@ -99,7 +99,7 @@ export class IncomingStream {
    * it covers all those appends. An acknowledgement also carries per-partition reports, and is split into several if
    * these do not fit in one message.
    */
-  acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
+  acks(durable: number, promisedIn: (partition: number) => Term, maxBytes: number, condition: number): Ack[] {
     let last: Due | undefined;
     while (this.owesAck && (this.#due[0] as Due).batch <= durable) last = this.#due.shift();
     if (last === undefined) return [];
@@ -127,7 +127,7 @@ export class IncomingStream {
       offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
     };
     if (reports.inventories.length === 0 && reports.offers.length === 0) return [ack];
-    const parts = [...splitMessage(reports, mostBytes)];
+    const parts = [...splitMessage(reports, maxBytes)];
     return parts.map((part) => ({ ...ack, ...part }));
   }
 }

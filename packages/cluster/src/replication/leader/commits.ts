@@ -6,11 +6,11 @@
  * it has an operation waiting for a commit. Only active groups are recomputed at the end of an event-loop turn.
  */
 import { assert } from '@torc/base/assert';
-import type { Flaws } from '../flaws.ts';
+import type { PlantedReplicationBugs } from '../planted-bugs.ts';
 import type { LeaderState } from './leader-state.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
 
-export class Group {
+export class CommitGroup {
   readonly key: string;
   readonly followers: readonly OutgoingStream[];
   readonly majority: number;
@@ -36,8 +36,8 @@ export class Group {
 
   /**
    * Starts timing how long this group of partitions waits for a commit. The wait itself begins earlier, in
-   * `Commits.activate`, but the timer cannot start there. The callers of that method know only the time of the last
-   * timer tick, which may be far in the past.
+   * `CommitTracker.activate`, but the timer cannot start there. The callers of that method know only the time of the
+   * last timer tick, which may be far in the past.
    */
   startClock(nowMs: number): void {
     if (this.activity !== 'activated') return;
@@ -84,13 +84,13 @@ export class Group {
   }
 }
 
-export class Commits {
-  readonly active: Group[] = [];
-  readonly #groups = new Map<string, Group>();
-  readonly #flaws: Partial<Flaws>;
+export class CommitTracker {
+  readonly active: CommitGroup[] = [];
+  readonly #groups = new Map<string, CommitGroup>();
+  readonly #flaws: Partial<PlantedReplicationBugs>;
   #upTo = 0;
 
-  constructor(flaws: Partial<Flaws> = {}) {
+  constructor(flaws: Partial<PlantedReplicationBugs> = {}) {
     this.#flaws = flaws;
   }
 
@@ -114,7 +114,7 @@ export class Commits {
     this.remove(state);
     let group = this.#groups.get(key);
     if (group === undefined) {
-      group = new Group(key, caughtUp, replica.majority);
+      group = new CommitGroup(key, caughtUp, replica.majority);
       this.#groups.set(key, group);
     }
     this.activate(group, ownSynced);
@@ -146,7 +146,7 @@ export class Commits {
    * Adds a group of partitions to those whose commit number is recomputed. Call it when one of the partitions is
    * written to, or has other work that waits for a commit.
    */
-  activate(group: Group, ownSynced: number): void {
+  activate(group: CommitGroup, ownSynced: number): void {
     if (group.activity !== 'idle') return;
     group.activity = 'activated';
     group.committed = Math.max(group.committed, group.count(ownSynced));
@@ -158,10 +158,10 @@ export class Commits {
    * acknowledgements have arrived or the local disk has synced. `onAdvance` is called for each group whose commit index
    * increased.
    */
-  advance(ownSynced: number, nowMs: number, onAdvance: (group: Group) => void): void {
+  advance(ownSynced: number, nowMs: number, onAdvance: (group: CommitGroup) => void): void {
     const { active } = this;
     for (let at = 0; at < active.length; ) {
-      const group = active[at] as Group;
+      const group = active[at] as CommitGroup;
       const committed = group.count(ownSynced);
       group.startClock(nowMs);
       if (committed > group.committed) {
@@ -176,8 +176,8 @@ export class Commits {
 
   #deactivate(at: number): void {
     const { active } = this;
-    (active[at] as Group).activity = 'idle';
-    const last = active.pop() as Group;
+    (active[at] as CommitGroup).activity = 'idle';
+    const last = active.pop() as CommitGroup;
     if (at < active.length) active[at] = last;
   }
 

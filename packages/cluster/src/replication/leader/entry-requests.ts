@@ -1,25 +1,25 @@
 /** The ids and replies of forwarded requests that are replicated together with one entry. */
-import { LEADER_LIMITS } from '../codec/limits.ts';
+import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { sizeOf } from '../codec/message-size.ts';
-import type { AppendRequest, IdentifiedReply, KeptReply, RequestId } from '../messages.ts';
+import type { ReplicatedRequest, IdentifiedReply, SavedReply, RequestId } from '../messages.ts';
 import { NO_REPLY } from '../request-log.ts';
 
-const NO_REQUESTS: readonly AppendRequest[] = [];
+const NO_REQUESTS: readonly ReplicatedRequest[] = [];
 
 /** Lists the request that made the entry, if it has an id, and then `others`. A reply that is too long is left out. */
-export function entryRequests(
+export function requestsForEntry(
   partition: number,
   id: RequestId | undefined,
-  reply: KeptReply = NO_REPLY,
+  reply: SavedReply = NO_REPLY,
   others?: readonly IdentifiedReply[],
-): readonly AppendRequest[] {
+): readonly ReplicatedRequest[] {
   if (id === undefined) return NO_REQUESTS;
-  const requests = [{ partition, id, reply: reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply }];
+  const requests = [{ partition, id, reply: reply.length > REPLICATION_LIMITS.replyBytes ? NO_REPLY : reply }];
   if (others !== undefined) for (const other of others) requests.push({ partition, id: other.id, reply: other.reply });
   return requests;
 }
 
-export function sizeOfRequests(requests: readonly AppendRequest[]): number {
+export function sizeOfRequests(requests: readonly ReplicatedRequest[]): number {
   let bytes = 0;
   for (const request of requests) bytes += sizeOf(request);
   return bytes;

@@ -1,11 +1,11 @@
 /** The volatile state of one partition's leader, for one term. */
 import type { Backlog } from '../backlog.ts';
-import type { Group } from './commits.ts';
+import type { CommitGroup } from './commits.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import type { Term } from '../term.ts';
 
-export interface Wait {
+export interface CommitWaiter {
   readonly number: number;
   /**
    * How the commit is reported. A function is called directly. A number is passed to the node code that runs this
@@ -30,7 +30,7 @@ export class LeaderState {
   gathered = 0;
   /** The number of the last append (replication message) that changed the partition. */
   touched: number;
-  group: Group | undefined;
+  group: CommitGroup | undefined;
   /** The streams to the partition's other replicas. */
   streams: readonly OutgoingStream[] = [];
   /** The number of log entries written in this term. */
@@ -56,7 +56,7 @@ export class LeaderState {
   handOverEndMs = 0;
   successor: number | undefined;
   /** The operations that are waiting for a commit, sorted by the log index that they wait for. */
-  readonly waits: Wait[] = [];
+  readonly waits: CommitWaiter[] = [];
   waitingSinceMs = 0;
   /** Whether an operation began to wait for a commit, and was added to `waits`, during the current event-loop turn. */
   hasNewWait = false;

@@ -14,16 +14,16 @@
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { ChangeRange } from '../changes.ts';
-import { Commits, type Group, isCommitted } from './commits.ts';
-import { Deferrals } from './deferrals.ts';
+import { CommitTracker, type CommitGroup, isCommitted } from './commits.ts';
+import { AppendBatcher } from './append-batcher.ts';
 import { sizeOfRequests } from './entry-requests.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
-import { LeaderState, type Wait } from './leader-state.ts';
-import { compareStreams, stopped } from '../marks.ts';
-import type { Ack, AppendRequest, Inventory, Offer, PartitionTerm } from '../messages.ts';
-import type { OutgoingStream, Repair } from './outgoing-stream.ts';
+import { LeaderState, type CommitWaiter } from './leader-state.ts';
+import { compareStreams, detachedFromStream } from '../persisted-state.ts';
+import type { Ack, ReplicatedRequest, ReplicaInventory, MergePage, PartitionTerm } from '../messages.ts';
+import type { OutgoingStream, RepairMode } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
-import { Streams } from './streams.ts';
+import { OutgoingStreams } from './streams.ts';
 import { compareTerms, type Term } from '../term.ts';
 
 /**
@@ -40,9 +40,9 @@ export interface CatchUpDriver {
    */
   advance(stream: OutgoingStream): void;
   /** Handles a follower's report of its replica's state, sent in reply to a probe of the current term. */
-  onInventory(stream: OutgoingStream, partition: number, inventory: Inventory): void;
+  onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaInventory): void;
   /** Merges a page of records from a follower's `old` copy (restored or pre-upgrade data) into the leader's copy. */
-  onOffer(stream: OutgoingStream, state: LeaderState, offer: Offer): void;
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: MergePage): void;
   /** Called once per term, when the leader of a partition starts to accept commands. */
   onServing(state: LeaderState, streams: Iterable<OutgoingStream>): void;
 }
@@ -57,11 +57,11 @@ export class Leader {
   /** The time at which the leader's lease was last checked in order to serve a read. */
   #readMs: number = Number.NEGATIVE_INFINITY;
   readonly #context: ProtocolContext;
-  readonly #commits: Commits;
-  readonly #deferrals: Deferrals;
+  readonly #commits: CommitTracker;
+  readonly #batcher: AppendBatcher;
   readonly #catchUp: CatchUpDriver;
   readonly #states = new Set<LeaderState>();
-  readonly #streams = new Streams();
+  readonly #streams = new OutgoingStreams();
   readonly #unsynced: Written[] = [];
   /**
    * The partitions in which an operation began to wait for a commit during this event-loop turn. They are checked at
@@ -93,16 +93,16 @@ export class Leader {
   #turnHasAppend = false;
   /** Whether the leader has written to the local disk during the current event-loop turn. */
   #isDirty = false;
-  readonly #onAdvance = (group: Group): void => {
+  readonly #onAdvance = (group: CommitGroup): void => {
     this.#context.timeouts.observe(group.advancedMs - group.confirmedMs);
-    if (group.busy.size > 0) for (const state of group.busy) this.#settle(state);
+    if (group.busy.size > 0) for (const state of group.busy) this.#runCommitWaiters(state);
   };
 
   constructor(context: ProtocolContext, createCatchUp: (leader: Leader) => CatchUpDriver) {
     this.#context = context;
     this.#streamCount = context.streamsBefore;
-    this.#commits = new Commits(context.flaws);
-    this.#deferrals = new Deferrals(context);
+    this.#commits = new CommitTracker(context.flaws);
+    this.#batcher = new AppendBatcher(context);
     this.#catchUp = createCatchUp(this);
   }
 
@@ -114,7 +114,7 @@ export class Leader {
     // If the replication protocol was restarted without restarting the process, the follower may still be using the
     // stream from before the restart. Send an empty message on the new stream. It tells the follower that the old
     // stream and this node's earlier terms have ended.
-    if (this.#context.streamsBefore > 0) stream.want();
+    if (this.#context.streamsBefore > 0) stream.forceSend();
     for (const state of this.#states) {
       if (!state.replica.holds(node)) continue;
       state.streams = [...state.streams, stream];
@@ -141,15 +141,15 @@ export class Leader {
   get isIdle(): boolean {
     const { lagging, pending } = this.#streams;
     if (this.#commits.active.length + lagging.size + pending.length > 0) return false;
-    return this.#deferrals.isEmpty && !this.#owesAnnouncement();
+    return this.#batcher.isEmpty && !this.#isHeartbeatDue();
   }
 
   /**
    * Starts a term as leader. Followers that voted have already reported their replicas' state; the others are probed
    * for it.
    */
-  becomeLeader(replica: Replica, term: Term, votes: ReadonlyMap<number, Inventory>): void {
-    const { copies, node, nowMs, ownStream } = this.#context;
+  becomeLeader(replica: Replica, term: Term, votes: ReadonlyMap<number, ReplicaInventory>): void {
+    const { store, node, nowMs, ownStream } = this.#context;
     const { partition } = replica;
     assert(term.node === node, 'I2: a node leads only in its own terms');
     assert(votes.size >= replica.votesNeeded && votes.has(node), 'I2: a majority has voted, including the leader');
@@ -157,13 +157,13 @@ export class Leader {
     assert(compareTerms(replica.copy.at.term, term) < 0, 'I6: a new term lies after the position of the copy');
     const first = this.openAppend();
     this.#isDirty = true;
-    const copy = stopped(replica.copy);
+    const copy = detachedFromStream(replica.copy);
     // `horizon` is the timestamp below which tombstones may be purged. This replica may already have purged such
     // tombstones, so they may be missing from any full copy that it sends. Followers need to know that, so the
     // announced `horizon` must be at least as high as this replica's.
     ownStream.horizon = Math.max(ownStream.horizon, copy.horizon);
     replica.copy = { ...copy, at: { term, number: first }, stream: ownStream };
-    copies.markPartition(partition, replica.mark);
+    store.markPartition(partition, replica.mark);
     const state = new LeaderState(replica, term, first, nowMs);
     state.isFrozen = this.#context.isFrozen(partition);
     this.#states.add(state);
@@ -182,13 +182,13 @@ export class Leader {
   }
 
   /** Adds a command's changes to the append being assembled, and returns that append's number. */
-  append(state: LeaderState, changes: ChangeRange, requests: readonly AppendRequest[] = []): number {
+  append(state: LeaderState, changes: ChangeRange, requests: readonly ReplicatedRequest[] = []): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
-    const { copies, flaws, options } = this.#context;
+    const { store, flaws, options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
-    const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? copies.withoutPatches(changes) : changes;
+    const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? store.withoutPatches(changes) : changes;
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
     this.#makeRoom(messageBytes - sizeBytes - sizeOfRequests(requests));
@@ -216,13 +216,13 @@ export class Leader {
   /**
    * Waits for append `number` to commit. A numeric token is then reported to the host node, and a callback is called.
    */
-  wait(state: LeaderState, number: number, token: Wait['token']): void {
+  wait(state: LeaderState, number: number, token: CommitWaiter['token']): void {
     const { waits } = state;
     if (waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
     // Keep `waits` sorted by log index. The new item does not always belong at the end, because a read may wait for a
     // lower index than the last queued write does.
     let at = waits.length;
-    while (at > 0 && (waits[at - 1] as Wait).number > number) at -= 1;
+    while (at > 0 && (waits[at - 1] as CommitWaiter).number > number) at -= 1;
     if (at === waits.length) waits.push({ number, token });
     else waits.splice(at, 0, { number, token });
     this.#markBusy(state);
@@ -239,7 +239,7 @@ export class Leader {
 
   /** Forces an append, and returns its number. Its commit proves that this node still leads (Raft's ReadIndex). */
   confirm({ partition, streams }: LeaderState): number {
-    for (const stream of streams) if (stream.carries(partition)) stream.want();
+    for (const stream of streams) if (stream.carries(partition)) stream.forceSend();
     return this.openAppend();
   }
 
@@ -265,7 +265,7 @@ export class Leader {
    * committed append.
    */
   replicasWith({ group }: LeaderState, number: number): number[] {
-    this.#deferrals.suspend();
+    this.#batcher.suspend();
     // Use the commit index only if the caller gave no log index of its own. The commit index can decrease when a
     // follower stops counting towards commits, and may then be lower than the index of the caller's write.
     const upTo = Number.isFinite(number) ? number : (group?.committed ?? 0);
@@ -304,7 +304,7 @@ export class Leader {
 
   /** Called at the end of an event-loop turn: advances catch-ups and commits, and sends the assembled append. */
   flush(): void {
-    const { copies, ownStream } = this.#context;
+    const { store, ownStream } = this.#context;
     const { lagging } = this.#streams;
     if (lagging.size > 0) for (const stream of lagging) this.#catchUp.advance(stream);
     this.#raiseHorizon();
@@ -312,14 +312,14 @@ export class Leader {
     this.#commits.advance(this.synced, this.#context.nowMs, this.#onAdvance);
     for (let state = this.#waiting.shift(); state !== undefined; state = this.#waiting.shift()) {
       state.hasNewWait = false;
-      if (state.waits.length > 0) this.#settle(state);
+      if (state.waits.length > 0) this.#runCommitWaiters(state);
     }
     const committed = this.#commits.upTo(ownStream.number);
     assert(committed >= ownStream.committed, 'I7: the commit number never falls');
     assert(committed <= ownStream.number, 'I7: only existing appends are committed');
     assert(this.synced <= ownStream.number, 'I7: only existing appends are durable');
     ownStream.committed = committed;
-    if (this.#isDirty) copies.markStream(ownStream);
+    if (this.#isDirty) store.markStream(ownStream);
     this.sendAppend();
     this.#streams.endTurn();
     this.#turnHasAppend = false;
@@ -345,7 +345,7 @@ export class Leader {
     ownStream.horizon = horizon.stamp;
     probe.reached('leader: the horizon rose');
     if (this.#isDirty) return;
-    for (const stream of this.#streams.all) stream.want();
+    for (const stream of this.#streams.all) stream.forceSend();
     this.openAppend();
     this.#isDirty = true;
   }
@@ -357,7 +357,7 @@ export class Leader {
     if (this.#streams.pending.length === 0) return;
     const { committed, horizon, number } = ownStream;
     const head = { number, committed, horizon, sentMs: nowMs, stamp: this.#context.stamp() };
-    this.#deferrals.plan(this.#streams.pending, this.#commits.active);
+    this.#batcher.plan(this.#streams.pending, this.#commits.active);
     for (const stream of this.#streams.pending) {
       const append = stream.append(head);
       if (append !== undefined) outbox.send(stream.to, append, stream.deferredBytes > 0);
@@ -365,12 +365,12 @@ export class Leader {
   }
 
   /**
-   * Makes room for more entries: sends the replication message being assembled if it has grown beyond `mostBytes` or
+   * Makes room for more entries: sends the replication message being assembled if it has grown beyond `maxBytes` or
    * `FULL_APPEND_BYTES` for any follower.
    */
-  #makeRoom(mostBytes: number): void {
+  #makeRoom(maxBytes: number): void {
     for (const { sizeBytes } of this.#streams.pending) {
-      if (sizeBytes > 0 && sizeBytes > Math.min(mostBytes, FULL_APPEND_BYTES)) return this.sendAppend();
+      if (sizeBytes > 0 && sizeBytes > Math.min(maxBytes, FULL_APPEND_BYTES)) return this.sendAppend();
     }
   }
 
@@ -395,7 +395,7 @@ export class Leader {
       if (typeof token === 'number') outbox.notify({ type: 'unknown', token });
     for (const stream of state.streams) {
       if (!stream.leave(partition) || flaws.stepDownUnannounced) continue;
-      stream.addLeft(partition, stream.to === successor ? state.term : undefined);
+      stream.addStepDown(partition, stream.to === successor ? state.term : undefined);
     }
     this.#context.stopFollowing(replica, this.#context.electionMs(replica));
     outbox.notify({ type: 'left', partition });
@@ -412,12 +412,12 @@ export class Leader {
    */
   handOver(state: LeaderState, successor: number): void {
     this.#reviewMs = 0;
-    this.#deferrals.release();
+    this.#batcher.release();
     state.isHolding = true;
     state.successor = successor;
     state.handOverEndMs = this.#context.nowMs + this.#context.options.stuckMs / 2;
     this.#markBusy(state);
-    this.#settle(state);
+    this.#runCommitWaiters(state);
   }
 
   /**
@@ -430,11 +430,11 @@ export class Leader {
       this.#reviewMs = nowMs + options.leaseMs / 2;
       for (const group of this.#commits.active) this.#review(group, stalledMs);
     }
-    this.#deferrals.release();
-    if (nowMs >= this.#announceMs && this.#owesAnnouncement()) this.#announce();
+    this.#batcher.release();
+    if (nowMs >= this.#announceMs && this.#isHeartbeatDue()) this.#sendHeartbeats();
   }
 
-  #review(group: Group, stalledMs: number): void {
+  #review(group: CommitGroup, stalledMs: number): void {
     const { nowMs, options } = this.#context;
     group.startClock(nowMs);
     // If this process was paused for long, restart the timer that measures the wait for a commit. Otherwise the next
@@ -445,14 +445,14 @@ export class Leader {
     const isStuck = nowMs - group.advancedMs > options.leaseMs;
     for (const state of isStuck ? group.partitions : group.busy) {
       if (this.#checkQuorum(state, stalledMs) === 'lost') this.stepDown(state.replica);
-      else if (state.successor !== undefined) this.#settle(state);
+      else if (state.successor !== undefined) this.#runCommitWaiters(state);
       else if (state.isBusy) group.busy.add(state);
       else group.busy.delete(state);
       if (state.isHolding) this.#reviewMs = 0;
     }
   }
 
-  #owesAnnouncement(): boolean {
+  #isHeartbeatDue(): boolean {
     const { committed, readMs } = this.#announced;
     return committed < this.#commits.upTo(this.#lastSent()) || readMs < this.#readMs;
   }
@@ -461,14 +461,14 @@ export class Leader {
    * Sends an empty append to idle followers when one is needed: to tell them the latest commit number, or to renew the
    * leader's lease if reads have used it since the last append.
    */
-  #announce(): void {
+  #sendHeartbeats(): void {
     const { nowMs, options } = this.#context;
     const committed = this.#commits.upTo(this.#lastSent());
     let nextMs = Number.POSITIVE_INFINITY;
     for (const stream of this.#streams.partners) {
       if (stream.sentCommit >= committed && stream.sentMs >= this.#readMs) continue;
       const quietMs = stream.sentMs + options.leaseMs / 4;
-      if (nowMs >= quietMs) stream.want();
+      if (nowMs >= quietMs) stream.forceSend();
       else nextMs = Math.min(nextMs, quietMs);
     }
     if (Number.isFinite(nextMs)) this.#announceMs = nextMs;
@@ -498,7 +498,7 @@ export class Leader {
    * Does the work that was waiting for a commit in this partition. A new leader starts to serve commands, waiting
    * operations are notified, and a pending leadership transfer is completed.
    */
-  #settle(state: LeaderState): void {
+  #runCommitWaiters(state: LeaderState): void {
     const { flaws, nowMs, outbox } = this.#context;
     const { partition, successor, term, waits } = state;
     if (!state.serves && isCommitted(state, state.gathered)) {
@@ -508,7 +508,8 @@ export class Leader {
       outbox.notify({ type: 'serves', partition, term });
     }
     let done = 0;
-    while (done < waits.length && (flaws.answersEarly || isCommitted(state, (waits[done] as Wait).number))) done += 1;
+    while (done < waits.length && (flaws.answersEarly || isCommitted(state, (waits[done] as CommitWaiter).number)))
+      done += 1;
     if (done > 0) state.waitingSinceMs = nowMs;
     for (const { token } of waits.splice(0, done)) {
       if (typeof token === 'number') outbox.notify({ type: 'committed', token });
@@ -525,7 +526,7 @@ export class Leader {
    * Repairs a caught-up follower whose records differ from the leader's. The follower does not count towards commits
    * until its copy is replaced.
    */
-  diverged(partition: number, follower: number, repair: Repair): void {
+  diverged(partition: number, follower: number, repair: RepairMode): void {
     if (this.streamTo(follower)?.diverge(partition, repair) === true) this.#regroup(partition);
   }
 
@@ -564,13 +565,13 @@ export class Leader {
     this.#commits.regroup(state, this.#context.flaws.countsRemoved ? this.#streams.all : state.streams, this.synced);
     state.noteAbsences(this.#context.node);
     this.#context.mayNeedHandOver = true;
-    this.#settle(state);
+    this.#runCommitWaiters(state);
   }
 
   /** Records which storage batch must be synced for this event-loop turn's append to be durable locally. */
   #trackOwnSync(number: number): void {
     const last = this.#unsynced.at(-1);
-    if (this.#isDirty) this.#unsynced.push({ batch: this.#context.copies.batch, number });
+    if (this.#isDirty) this.#unsynced.push({ batch: this.#context.store.batch, number });
     // The leader wrote nothing to disk in this event-loop turn. The append `number` therefore needs no sync of its own:
     // it is locally durable as soon as all earlier appends are.
     else if (last === undefined) this.synced = number;

@@ -11,20 +11,28 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangeRange, Comparison, GatherSource, Keys } from '../changes.ts';
+import type { ChangeRange, ReplicaComparison, MergeSource, EncodedKeys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
-import type { StreamName } from '../marks.ts';
-import type { Append, AppendRequest, ProbeRequest, Inventory, CatchUp, Piece, PartitionTerm } from '../messages.ts';
+import type { ReplicationStreamId } from '../persisted-state.ts';
+import type {
+  Append,
+  ReplicatedRequest,
+  ProbeRequest,
+  ReplicaInventory,
+  CatchUp,
+  FullCopyChunk,
+  PartitionTerm,
+} from '../messages.ts';
 import { ITEM_BYTES, sizeOf } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
 /** The records that remain to be sent after the table files have been transferred. */
-export interface Remainder {
-  readonly tail: Keys[];
-  readonly comparison: Comparison | undefined;
+export interface RecordsAfterTransfer {
+  readonly tail: EncodedKeys[];
+  readonly comparison: ReplicaComparison | undefined;
 }
 
-export type Progress =
+export type FollowerProgress =
   | { readonly phase: 'needs-probe'; readonly fromMs: number }
   | { readonly phase: 'probing' }
   /**
@@ -33,8 +41,8 @@ export type Progress =
    */
   | {
       readonly phase: 'gathering';
-      readonly source: GatherSource;
-      readonly inventory: Inventory;
+      readonly source: MergeSource;
+      readonly inventory: ReplicaInventory;
       /** The first key of the next page of records to request from the follower. */
       readonly from: Uint8Array;
       /**
@@ -47,7 +55,7 @@ export type Progress =
     }
   | {
       readonly phase: 'catching-up';
-      readonly inventory: Inventory;
+      readonly inventory: ReplicaInventory;
       /**
        * Whether the leader has merged the follower's records into its own replica. This is needed when the follower's
        * data was restored from a backup or written by an earlier release.
@@ -69,7 +77,7 @@ export type Progress =
        * Tracks the transfer of the SSTables. Undefined until the follower has acknowledged the first message of the
        * full copy.
        */
-      readonly tracker: { poll(): Remainder | 'failed' | undefined } | undefined;
+      readonly tracker: { poll(): RecordsAfterTransfer | 'failed' | undefined } | undefined;
     }
   | {
       readonly phase: 'sending-pieces';
@@ -77,22 +85,22 @@ export type Progress =
        * The keys that had uncommitted changes when the full copy began. Their records are sent before the rest of the
        * data.
        */
-      readonly tail: Keys[];
+      readonly tail: EncodedKeys[];
       /**
        * The comparison of the two replicas, which selects the key ranges to send. Undefined until the follower has
        * started to receive this partition's log entries.
        */
-      readonly comparison: Comparison | undefined;
+      readonly comparison: ReplicaComparison | undefined;
       /**
        * The follower's report of its replica's state, set only if that replica is complete. With the report, the leader
        * can send just the changed keys instead of comparing the two replicas.
        */
-      readonly inventory?: Inventory | undefined;
+      readonly inventory?: ReplicaInventory | undefined;
       /**
        * The keys whose records must still be sent to the follower. Set only if the full copy is limited to the keys
        * that are known to have changed.
        */
-      readonly changed?: Keys[];
+      readonly changed?: EncodedKeys[];
       /** The key at which the next piece of the full copy starts. */
       readonly from: Uint8Array | undefined;
       /** Whether all pieces of the full copy have been sent, so that only the final catch-up message remains. */
@@ -107,15 +115,15 @@ export type Progress =
     }
   | { readonly phase: 'replicating'; readonly number: number };
 
-export type InPhase<P> = Extract<Progress, { phase: P }>;
+export type ProgressInPhase<P> = Extract<FollowerProgress, { phase: P }>;
 
 /**
  * How a diverged follower is repaired. With `merge`, the leader first fetches the records that only the follower has.
  */
-export type Repair = 'merge' | 'replace';
+export type RepairMode = 'merge' | 'replace';
 
 /** The phases that may follow each phase. Any phase may also restart at `needs-probe`. */
-const NEXT_PHASES: Readonly<Record<Progress['phase'], readonly Progress['phase'][]>> = {
+const NEXT_PHASES: Readonly<Record<FollowerProgress['phase'], readonly FollowerProgress['phase'][]>> = {
   'needs-probe': ['probing'],
   probing: ['catching-up'],
   'catching-up': ['catching-up', 'gathering', 'sending-tables', 'sending-pieces', 'replicating'],
@@ -126,7 +134,7 @@ const NEXT_PHASES: Readonly<Record<Progress['phase'], readonly Progress['phase']
 };
 
 /** The leader's work lists. A stream adds itself to a list when it has work of that kind. */
-export interface StreamIndex {
+export interface StreamWorkLists {
   /** Streams that were given something to send in this event-loop turn. */
   readonly pending: OutgoingStream[];
   /** Streams whose follower still has to catch up in at least one partition. */
@@ -142,7 +150,7 @@ const NONE: readonly never[] = [];
 
 export class OutgoingStream {
   readonly to: number;
-  readonly name: StreamName;
+  readonly name: ReplicationStreamId;
   acked = 0;
   /** When the newest acknowledged append was sent. */
   ackedSentMs: number = Number.NEGATIVE_INFINITY;
@@ -159,12 +167,12 @@ export class OutgoingStream {
    * The partitions in which the follower's records were found to differ from the leader's even though the follower was
    * caught up. Each maps to the kind of repair to perform.
    */
-  readonly diverged: Map<number, Repair> = new Map();
+  readonly diverged: Map<number, RepairMode> = new Map();
   /** Partitions whose transfer of table files failed. Their next full copy sends individual records instead. */
   readonly byRecords: Set<number> = new Set();
   /** Whether the stream was replaced or its connection closed. */
   isOver = false;
-  readonly #index: StreamIndex;
+  readonly #index: StreamWorkLists;
   #isPending = false;
   #roundTripMs = 0;
   /**
@@ -173,8 +181,8 @@ export class OutgoingStream {
    */
   #timedMs = Number.POSITIVE_INFINITY;
   /** Send the next append even if it is empty. */
-  #isWanted = false;
-  readonly #progress = new Map<number, Progress>();
+  #isForced = false;
+  readonly #progress = new Map<number, FollowerProgress>();
   /** Partitions in which the follower still has to catch up: those that have not reached the phase `replicating`. */
   readonly #lagging = new Set<number>();
   /** Partitions whose catch-up message has been sent but not yet acknowledged. */
@@ -185,15 +193,15 @@ export class OutgoingStream {
   /** Estimated size of the append being assembled. */
   #sizeBytes = 0;
   readonly #entries = new EntriesWriter();
-  #requests: AppendRequest[] = [];
+  #requests: ReplicatedRequest[] = [];
   #probes: ProbeRequest[] = [];
-  #pieces: Piece[] = [];
+  #pieces: FullCopyChunk[] = [];
   #catchUps: CatchUp[] = [];
   readonly #left: number[] = [];
   readonly #handOvers: PartitionTerm[] = [];
   #settled: number[] = [];
 
-  constructor(to: number, name: StreamName, index: StreamIndex) {
+  constructor(to: number, name: ReplicationStreamId, index: StreamWorkLists) {
     this.#index = index;
     this.to = to;
     this.name = name;
@@ -207,11 +215,11 @@ export class OutgoingStream {
     return this.#lagging.size === 0 ? NONE : [...this.#lagging];
   }
 
-  progressOf(partition: number): Progress | undefined {
+  progressOf(partition: number): FollowerProgress | undefined {
     return this.#progress.get(partition);
   }
 
-  setProgress(partition: number, progress: Progress): void {
+  setProgress(partition: number, progress: FollowerProgress): void {
     // A partition with no recorded phase is treated as `probing`, that is, waiting for the follower to report its
     // replica's state. A follower's vote carries that same report, so the vote request has served as the probe.
     const allowed = NEXT_PHASES[this.#progress.get(partition)?.phase ?? 'probing'];
@@ -229,7 +237,7 @@ export class OutgoingStream {
   }
 
   /** Restarts the follower's catch-up to repair the partition. Returns false if a catch-up is already in progress. */
-  diverge(partition: number, repair: Repair): boolean {
+  diverge(partition: number, repair: RepairMode): boolean {
     if (!this.isCaughtUp(partition)) return false;
     this.diverged.set(partition, repair);
     this.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
@@ -319,8 +327,8 @@ export class OutgoingStream {
   }
 
   /** Forces the next append to be sent, even if it is empty. */
-  want(): void {
-    this.#isWanted = true;
+  forceSend(): void {
+    this.#isForced = true;
     this.#markUrgent();
   }
 
@@ -335,7 +343,7 @@ export class OutgoingStream {
     this.#index.pending.push(this);
   }
 
-  addEntry(partition: number, changes: ChangeRange, requests: readonly AppendRequest[] = []): void {
+  addEntry(partition: number, changes: ChangeRange, requests: readonly ReplicatedRequest[] = []): void {
     this.#markPending();
     this.#sizeBytes += ITEM_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
@@ -360,7 +368,7 @@ export class OutgoingStream {
     this.#probes.push(probe);
   }
 
-  addPiece(piece: Piece): void {
+  addPiece(piece: FullCopyChunk): void {
     this.#markUrgent();
     this.#sizeBytes += sizeOf(piece);
     this.#pieces.push(piece);
@@ -381,7 +389,7 @@ export class OutgoingStream {
    * Adds a notice to the next append that this node has stepped down as the partition's leader. If `handedOver` is set,
    * the notice also tells the follower that it is the chosen successor.
    */
-  addLeft(partition: number, handedOver: Term | undefined): void {
+  addStepDown(partition: number, handedOver: Term | undefined): void {
     this.#markUrgent();
     if (handedOver === undefined) this.#left.push(partition);
     else this.#handOvers.push({ partition, term: handedOver });
@@ -394,7 +402,7 @@ export class OutgoingStream {
   append(head: Pick<Append, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Append | undefined {
     const notes = this.#probes.length + this.#left.length + this.#handOvers.length + this.#settled.length;
     const carried = this.#pieces.length + this.#catchUps.length;
-    if (!this.#isWanted && this.#entries.isEmpty && notes + carried === 0) return undefined;
+    if (!this.#isForced && this.#entries.isEmpty && notes + carried === 0) return undefined;
     const append: Append = {
       type: 'append',
       stream: this.name,
@@ -416,7 +424,7 @@ export class OutgoingStream {
     this.deferredBytes = this.isUrgent ? 0 : this.deferredBytes + this.#sizeBytes;
     if (this.isUrgent) this.#timedMs = Math.min(this.#timedMs, head.sentMs);
     this.isUrgent = false;
-    this.#isWanted = false;
+    this.#isForced = false;
     this.sentMs = head.sentMs;
     this.#sizeBytes = 0;
     this.sentCommit = head.committed;

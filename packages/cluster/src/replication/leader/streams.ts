@@ -2,10 +2,10 @@
  * A leader's outgoing streams, indexed by their pending work. Each event-loop turn visits only the streams with work,
  * so its cost does not depend on the number of peers.
  */
-import type { StreamName } from '../marks.ts';
-import { OutgoingStream, type StreamIndex } from './outgoing-stream.ts';
+import type { ReplicationStreamId } from '../persisted-state.ts';
+import { OutgoingStream, type StreamWorkLists } from './outgoing-stream.ts';
 
-export class Streams implements StreamIndex {
+export class OutgoingStreams implements StreamWorkLists {
   readonly pending: OutgoingStream[] = [];
   readonly lagging: Set<OutgoingStream> = new Set();
   readonly partners: Set<OutgoingStream> = new Set();
@@ -19,7 +19,7 @@ export class Streams implements StreamIndex {
     return this.#byNode.get(node);
   }
 
-  open(node: number, name: StreamName): OutgoingStream {
+  open(node: number, name: ReplicationStreamId): OutgoingStream {
     const stream = new OutgoingStream(node, name, this);
     this.#byNode.set(node, stream);
     return stream;

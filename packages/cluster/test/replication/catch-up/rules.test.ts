@@ -172,10 +172,10 @@ test('a new leader commits the uncommitted entries that it has from an earlier t
 test('a follower older than the backlog gets a full copy, and has no log position until it ends', () => {
   const group = withFollowerBeyondBacklog();
   group.reconnect(2);
-  group.until(() => group.copyStateOf(2) === 'behind');
+  group.until(() => group.dataStatusOf(2) === 'behind');
   assert.equal(group.positionOf(2).number, 0);
   group.until(() => group.isCaughtUp(0, 2));
-  assert.deepEqual([group.copyStateOf(2), group.valueAt(2, 'a')], ['whole', 'last']);
+  assert.deepEqual([group.dataStatusOf(2), group.valueAt(2, 'a')], ['whole', 'last']);
 });
 
 test('after a long absence, a follower is sent only the keys that it missed', () => {
@@ -243,7 +243,7 @@ test('a follower that is needed for a majority buffers a full copy and keeps its
   group.reconnect(2);
   group.until(() => group.appends(0, 2).some(({ pieces }) => pieces.some(({ changes }) => changes.length > 0)));
   group.pass(1);
-  assert.deepEqual([group.copyStateOf(2), group.valueAt(2, 'a')], ['whole', 'first']);
+  assert.deepEqual([group.dataStatusOf(2), group.valueAt(2, 'a')], ['whole', 'first']);
   group.until(isAcknowledged);
   assert.equal(group.valueAt(2, 'a'), 'last');
 });

@@ -2,27 +2,27 @@
  * fast-check generators for replication messages. As in real ones, an item often repeats fields of the previous item.
  */
 import fc from 'fast-check';
-import { pack } from '../../../src/replication/codec/entries.ts';
+import { packEntries } from '../../../src/replication/codec/entries.ts';
 import type {
   Ack,
-  Ballot,
+  ElectionMessage,
   VoteRequest,
   RequestId,
   Append,
   Hint,
   HintMessage,
   ProbeRequest,
-  Inventory,
+  ReplicaInventory,
   CatchUp,
   Message,
-  Offer,
-  Piece,
+  MergePage,
+  FullCopyChunk,
   PartitionTerm,
   VoteRefusal,
-  Taken,
+  HintCommit,
   Vote,
 } from '../../../src/replication/messages.ts';
-import type { Position } from '../../../src/replication/position.ts';
+import type { LogPosition } from '../../../src/replication/position.ts';
 import { NO_TERM, type Term } from '../../../src/replication/term.ts';
 
 function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
@@ -44,14 +44,14 @@ const timeMs: fc.Arbitrary<number> = fc.oneof(
 const bytes: fc.Arbitrary<Uint8Array> = fc.uint8Array({ maxLength: 200 });
 
 const term: fc.Arbitrary<Term> = record({ placement: number, count: number, node: number });
-const position: fc.Arbitrary<Position> = record({ term, number });
+const position: fc.Arbitrary<LogPosition> = record({ term, number });
 /** An optional term whose leader has transferred leadership. It is never `NO_TERM`. */
 const released: fc.Arbitrary<Term | undefined> = fc.option(
   term.filter(({ placement, count, node }) => placement + count + node > 0),
   { nil: undefined },
 );
 
-const inventory: fc.Arbitrary<Inventory> = record({
+const inventory: fc.Arbitrary<ReplicaInventory> = record({
   state: fc.constantFrom('whole', 'behind', 'empty', 'old', 'damaged'),
   commit: position,
   tail: bytes,
@@ -76,9 +76,9 @@ const refusal: fc.Arbitrary<VoteRefusal> = record({
 const partitionTerm: fc.Arbitrary<PartitionTerm> = record({ partition, term });
 const someBytes: fc.Arbitrary<Uint8Array | undefined> = fc.option(bytes, { nil: undefined });
 const probe: fc.Arbitrary<ProbeRequest> = record({ partition, term, from: someBytes });
-const offer: fc.Arbitrary<Offer> = record({ partition, term, changes: bytes, next: someBytes });
+const offer: fc.Arbitrary<MergePage> = record({ partition, term, changes: bytes, next: someBytes });
 const id: fc.Arbitrary<RequestId> = record({ node: number, boot: number, count: number });
-const entries = fc.array(record({ partition: fc.nat(), changes: bytes })).map(pack);
+const entries = fc.array(record({ partition: fc.nat(), changes: bytes })).map(packEntries);
 const catchUp: fc.Arbitrary<CatchUp> = record({
   partition,
   term,
@@ -88,8 +88,8 @@ const catchUp: fc.Arbitrary<CatchUp> = record({
   requestsSince: number,
 });
 const hint: fc.Arbitrary<Hint> = record({ id, partition, stamp: number, changes: bytes });
-const taken: fc.Arbitrary<Taken> = record({ id, at: position });
-const piece: fc.Arbitrary<Piece> = record({
+const taken: fc.Arbitrary<HintCommit> = record({ id, at: position });
+const piece: fc.Arbitrary<FullCopyChunk> = record({
   partition,
   term,
   changes: bytes,
@@ -129,7 +129,7 @@ const ack: fc.Arbitrary<Ack> = record({
   offers: fc.array(offer),
 });
 
-const ballot: fc.Arbitrary<Ballot> = record({
+const ballot: fc.Arbitrary<ElectionMessage> = record({
   type: fc.constant('ballot'),
   voteRequests: fc.array(request),
   votes: fc.array(vote),
@@ -144,4 +144,4 @@ const hints: fc.Arbitrary<HintMessage> = record({
   taken: fc.array(taken),
 });
 
-export const message: fc.Arbitrary<Message> = fc.oneof(append, ack, ballot, hints);
+export const arbitraryMessage: fc.Arbitrary<Message> = fc.oneof(append, ack, ballot, hints);

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
-import { decodeLeader, encodeLeader } from '../../../src/replication/codec/codec.ts';
-import { NO_ENTRIES, pack } from '../../../src/replication/codec/entries.ts';
-import { LEADER_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
-import type { Ballot, VoteRequest, Append, Message } from '../../../src/replication/messages.ts';
-import { message } from './arbitrary-message.ts';
+import { decodeReplicationMessage, encodeReplicationMessage } from '../../../src/replication/codec/codec.ts';
+import { NO_ENTRIES, packEntries } from '../../../src/replication/codec/entries.ts';
+import { REPLICATION_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
+import type { ElectionMessage, VoteRequest, Append, Message } from '../../../src/replication/messages.ts';
+import { arbitraryMessage } from './arbitrary-message.ts';
 
 const APPEND: Append = {
   type: 'append',
@@ -31,20 +31,22 @@ const APPEND: Append = {
 /** Returns `undefined` if the input is rejected. Any other error is a bug. */
 function decoded(bytes: Uint8Array): Message | undefined {
   try {
-    return decodeLeader(bytes);
+    return decodeReplicationMessage(bytes);
   } catch (error: unknown) {
     assert.ok(error instanceof CodecError, String(error));
     return undefined;
   }
 }
 
-function ballotOf(voteRequests: readonly VoteRequest[]): Ballot {
+function ballotOf(voteRequests: readonly VoteRequest[]): ElectionMessage {
   return { type: 'ballot', voteRequests, votes: [], refusals: [] };
 }
 
 test('every replication message survives an encoding round trip', () => {
   fc.assert(
-    fc.property(message, (drawn) => assert.deepEqual(decodeLeader(encodeLeader(drawn)), drawn)),
+    fc.property(arbitraryMessage, (drawn) =>
+      assert.deepEqual(decodeReplicationMessage(encodeReplicationMessage(drawn)), drawn),
+    ),
     { numRuns: 1000 },
   );
 });
@@ -54,15 +56,15 @@ test('a mutated message is either rejected or re-encodes to the same bytes', () 
   let read = 0;
   const change = fc.record({ at: fc.nat(), to: fc.oneof(fc.constant(0xff), fc.nat(255)), isEarly: fc.boolean() });
   const changes = fc.array(change, { minLength: 1, maxLength: 3 });
-  const mutated = fc.property(message, changes, fc.option(fc.nat()), (drawn, edits, cut) => {
-    const bytes = encodeLeader(drawn).slice();
+  const mutated = fc.property(arbitraryMessage, changes, fc.option(fc.nat()), (drawn, edits, cut) => {
+    const bytes = encodeReplicationMessage(drawn).slice();
     // About half of the edits hit the first 40 bytes, where the count and length fields are.
     for (const { at, to, isEarly } of edits) bytes[at % (isEarly ? Math.min(40, bytes.length) : bytes.length)] = to;
     const part = cut === null || cut % 4 > 0 ? bytes : bytes.subarray(0, cut % bytes.length);
     const back = decoded(part);
     if (back === undefined) refused += 1;
     else {
-      assert.deepEqual(encodeLeader(back), Uint8Array.from(part));
+      assert.deepEqual(encodeReplicationMessage(back), Uint8Array.from(part));
       read += 1;
     }
   });
@@ -71,8 +73,8 @@ test('a mutated message is either rejected or re-encodes to the same bytes', () 
 });
 
 test('a message that is truncated or has a trailing byte is rejected', () => {
-  const whole = fc.property(message, (drawn) => {
-    const bytes = encodeLeader(drawn);
+  const whole = fc.property(arbitraryMessage, (drawn) => {
+    const bytes = encodeReplicationMessage(drawn);
     for (let end = 0; end < bytes.length; end += 1) assert.equal(decoded(bytes.subarray(0, end)), undefined);
     assert.equal(decoded(Uint8Array.from([...bytes, 0])), undefined);
   });
@@ -80,47 +82,59 @@ test('a message that is truncated or has a trailing byte is rejected', () => {
 });
 
 test('a message with an unknown version, type or field is rejected', () => {
-  const bytes = encodeLeader(APPEND);
-  assert.throws(() => decodeLeader(bytes.with(0, 2)), /unsupported version 2; expected 1/);
-  assert.throws(() => decodeLeader(bytes.with(1, 4)), /unknown message type/);
-  assert.throws(() => decodeLeader(encodeLeader(ballotOf([])).with(2, 0x80)), /unknown field/);
+  const bytes = encodeReplicationMessage(APPEND);
+  assert.throws(() => decodeReplicationMessage(bytes.with(0, 2)), /unsupported version 2; expected 1/);
+  assert.throws(() => decodeReplicationMessage(bytes.with(1, 4)), /unknown message type/);
+  assert.throws(() => decodeReplicationMessage(encodeReplicationMessage(ballotOf([])).with(2, 0x80)), /unknown field/);
 });
 
 test('an item count above the remaining bytes or the limit is rejected before allocating', () => {
   // A ballot's count of vote requests: first more than the remaining bytes, then more than a message may have.
-  assert.throws(() => decodeLeader(Uint8Array.of(1, 2, 1, 0xff, 0xff, 0x0f, 0)), /need 262143 bytes, have 1/);
+  assert.throws(
+    () => decodeReplicationMessage(Uint8Array.of(1, 2, 1, 0xff, 0xff, 0x0f, 0)),
+    /need 262143 bytes, have 1/,
+  );
   const many = new Uint8Array(LIMITS.items + 8);
   many.set([1, 2, 1, 0x81, 0x80, 0x10]);
-  assert.throws(() => decodeLeader(many), /invalid item count: 262145/);
+  assert.throws(() => decodeReplicationMessage(many), /invalid item count: 262145/);
 });
 
 test('the encoder also enforces the limits on item count and message size', () => {
   const left = Array.from({ length: LIMITS.items }, (_, at) => at);
-  assert.equal((decodeLeader(encodeLeader({ ...APPEND, left })) as Append).left.length, LIMITS.items);
-  assert.throws(() => encodeLeader({ ...APPEND, left: [...left, 0] }), CodecError);
-  const entries = pack([{ partition: 0, changes: new Uint8Array(LIMITS.messageBytes) }]);
-  assert.throws(() => encodeLeader({ ...APPEND, entries }), CodecError);
-  assert.throws(() => decodeLeader(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
+  assert.equal(
+    (decodeReplicationMessage(encodeReplicationMessage({ ...APPEND, left })) as Append).left.length,
+    LIMITS.items,
+  );
+  assert.throws(() => encodeReplicationMessage({ ...APPEND, left: [...left, 0] }), CodecError);
+  const entries = packEntries([{ partition: 0, changes: new Uint8Array(LIMITS.messageBytes) }]);
+  assert.throws(() => encodeReplicationMessage({ ...APPEND, entries }), CodecError);
+  assert.throws(() => decodeReplicationMessage(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
 });
 
 test('an empty append takes 30 bytes, each entry 8 bytes of overhead, and 256 vote requests 739', () => {
-  assert.equal(encodeLeader(APPEND).length, 30);
-  const entries = pack(Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })));
-  assert.equal(encodeLeader({ ...APPEND, entries }).length, 30 + 1 + 100 * (8 + 200));
+  assert.equal(encodeReplicationMessage(APPEND).length, 30);
+  const entries = packEntries(
+    Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })),
+  );
+  assert.equal(encodeReplicationMessage({ ...APPEND, entries }).length, 30 + 1 + 100 * (8 + 200));
   const last = { placement: 3, count: 7, node: 2 };
   const request = { term: { placement: 3, count: 8, node: 1 }, position: { term: last, number: 8_123_456 } };
   const rest = { ...request, isPreVote: false, released: undefined };
   const scattered = Array.from({ length: 256 }, (_, at) => ({ partition: at * 3, ...rest }));
-  assert.equal(encodeLeader(ballotOf(scattered)).length, 739);
+  assert.equal(encodeReplicationMessage(ballotOf(scattered)).length, 739);
   const adjacent = scattered.map((one, partition) => ({ ...one, partition }));
-  assert.equal(encodeLeader(ballotOf(adjacent)).length, 271);
+  assert.equal(encodeReplicationMessage(ballotOf(adjacent)).length, 271);
 });
 
 test('decoded entries are views of the input buffer, and other byte fields are copies', () => {
   const changes = new Uint8Array(100).fill(7);
   const piece = { partition: 5, term: { placement: 1, count: 1, node: 1 }, changes, isFirst: false, inPlace: false };
-  const bytes = encodeLeader({ ...APPEND, entries: pack([{ partition: 5, changes }]), pieces: [piece] });
-  const { entries, pieces } = decodeLeader(bytes) as Append;
+  const bytes = encodeReplicationMessage({
+    ...APPEND,
+    entries: packEntries([{ partition: 5, changes }]),
+    pieces: [piece],
+  });
+  const { entries, pieces } = decodeReplicationMessage(bytes) as Append;
   bytes.fill(0);
   assert.deepEqual([entries.changes, pieces], [new Uint8Array(100), [piece]]);
 });

@@ -1,13 +1,13 @@
 /** Tests that `EntriesWriter` preserves the entries of every append, although it delays or avoids copying them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wordsOf } from '@torc/base/bytes';
+import { dataViewOf } from '@torc/base/bytes';
 import fc from 'fast-check';
-import { type Entries, EntriesWriter, type Entry, unpack } from '../../../src/replication/codec/entries.ts';
+import { type Entries, EntriesWriter, type Entry, unpackEntries } from '../../../src/replication/codec/entries.ts';
 
 test('EntriesWriter returns the right entries for any sequence of adds, removals and takes', () => {
   const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
-  const words = wordsOf(batch);
+  const words = dataViewOf(batch);
   const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 50 }), (steps) => {
     const writer = new EntriesWriter();
@@ -25,7 +25,7 @@ test('EntriesWriter returns the right entries for any sequence of adds, removals
         gathered.push({ partition, changes: batch.slice(end - 3, end) });
       }
     }
-    for (const [taken, expected] of appends) assert.deepEqual(unpack(taken), expected);
+    for (const [taken, expected] of appends) assert.deepEqual(unpackEntries(taken), expected);
   });
   fc.assert(property, { seed: 1, numRuns: 300 });
 });

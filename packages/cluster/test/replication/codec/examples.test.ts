@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { decodeLeader, encodeLeader } from '../../../src/replication/codec/codec.ts';
+import { decodeReplicationMessage, encodeReplicationMessage } from '../../../src/replication/codec/codec.ts';
 import { EXAMPLES } from './examples.ts';
 
 const PAGE = readFileSync(
@@ -29,7 +29,7 @@ test('the protocol documentation has exactly one example of each message type', 
 
 for (const [type, message] of Object.entries(EXAMPLES)) {
   test(`${type}: the example bytes in the docs match the encoder and the decoder`, () => {
-    assert.deepEqual(bytesUnder(type), encodeLeader(message));
-    assert.deepEqual(decodeLeader(bytesUnder(type)), message);
+    assert.deepEqual(bytesUnder(type), encodeReplicationMessage(message));
+    assert.deepEqual(decodeReplicationMessage(bytesUnder(type)), message);
   });
 }

@@ -1,6 +1,6 @@
 /** The example messages of `docs/internals/protocols/leader-messages.md`, keyed by heading. */
 import { asciiBytes } from '@torc/base/bytes';
-import { pack } from '../../../src/replication/codec/entries.ts';
+import { packEntries } from '../../../src/replication/codec/entries.ts';
 import type { Message } from '../../../src/replication/messages.ts';
 
 const OLD = { placement: 3, count: 7, node: 2 };
@@ -20,7 +20,7 @@ export const EXAMPLES: Readonly<Record<string, Message>> = {
     stamp: 70_000,
     horizon: 50_000,
     left: [],
-    entries: pack([
+    entries: packEntries([
       { partition: 9, changes: asciiBytes('changes') },
       { partition: 10, changes: asciiBytes('more') },
     ]),

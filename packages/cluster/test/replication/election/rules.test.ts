@@ -1,7 +1,7 @@
 /** One test per rule of elections. I1 to I9 are the invariants in `leadership.ts`; § cites the Raft paper. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NOWHERE } from '@torc/cluster/replication/position';
+import { ZERO_POSITION } from '@torc/cluster/replication/position';
 import { LEASE_MS, RaftGroup, term } from '../raft-group.ts';
 
 test('the preferred replica wins the first election', () => {
@@ -96,7 +96,7 @@ test('a voter refuses a candidate whose log position is behind its own (I4, §5.
 
 test('positions compare by term first, and then by append number (I4, §5.4.1)', () => {
   const group = RaftGroup.elected();
-  assert.equal(group.requestVote(2, term(3, 1), { position: { ...NOWHERE, number: 1000 } }), 'ahead');
+  assert.equal(group.requestVote(2, term(3, 1), { position: { ...ZERO_POSITION, number: 1000 } }), 'ahead');
   assert.equal(group.requestVote(2, term(3, 1), { position: { term: term(2, 1), number: 1 } }), 'granted');
 });
 

@@ -2,33 +2,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Backlog } from '../../../src/replication/backlog.ts';
-import { Commits, type Group, isCommitted } from '../../../src/replication/leader/commits.ts';
+import { CommitTracker, type CommitGroup, isCommitted } from '../../../src/replication/leader/commits.ts';
 import { LeaderState } from '../../../src/replication/leader/leader-state.ts';
 import type { OutgoingStream } from '../../../src/replication/leader/outgoing-stream.ts';
-import { Streams } from '../../../src/replication/leader/streams.ts';
-import { NOWHERE } from '../../../src/replication/position.ts';
+import { OutgoingStreams } from '../../../src/replication/leader/streams.ts';
+import { ZERO_POSITION } from '../../../src/replication/position.ts';
 import { Replica } from '../../../src/replication/replica.ts';
 
 const TERM = { placement: 1, count: 1, node: 1 };
 
 function ledAt(partition: number, first: number): LeaderState {
   const replicas = [1, 2, 3].map((node) => ({ node, counts: true }));
-  const backlog = new Backlog({ copyKeys: () => 0 }, NOWHERE);
+  const backlog = new Backlog({ copyKeys: () => 0 }, ZERO_POSITION);
   return new LeaderState(new Replica(partition, { number: 1, replicas }, 0, backlog), TERM, first, 0);
 }
 
 function streams(...numbers: number[]): OutgoingStream[] {
-  return numbers.map((to) => new Streams().open(to, { boot: 1, count: to }));
+  return numbers.map((to) => new OutgoingStreams().open(to, { boot: 1, count: to }));
 }
 
 function catchUp(stream: OutgoingStream, partition: number, number: number): void {
-  const inventory = { state: 'whole', commit: NOWHERE, tail: new Uint8Array(0), base: 0 } as const;
+  const inventory = { state: 'whole', commit: ZERO_POSITION, tail: new Uint8Array(0), base: 0 } as const;
   stream.setProgress(partition, { phase: 'catching-up', inventory });
   stream.setProgress(partition, { phase: 'replicating', number });
 }
 
 test('an entry commits on two of three replicas, counting only followers that have caught up', () => {
-  const commits = new Commits();
+  const commits = new CommitTracker();
   const [second, third] = streams(2, 3) as [OutgoingStream, OutgoingStream];
   const state = ledAt(7, 1);
   catchUp(second, 7, 5);
@@ -41,14 +41,14 @@ test('an entry commits on two of three replicas, counting only followers that ha
   commits.regroup(state, [second, third], 4);
   assert.equal(isCommitted(state, 4), true);
   assert.equal(isCommitted(state, 5), false, "this node's own disk is one of the two");
-  const advanced: Group[] = [];
+  const advanced: CommitGroup[] = [];
   commits.advance(5, 0, (group) => advanced.push(group));
   assert.deepEqual(advanced, [state.group]);
   assert.equal(isCommitted(state, 5), true);
 });
 
 test('the node-wide commit index advances only when every partition has committed its writes', () => {
-  const commits = new Commits();
+  const commits = new CommitTracker();
   const all = streams(2, 3);
   const quiet = ledAt(1, 1);
   const busy = ledAt(2, 1);
@@ -67,7 +67,7 @@ test('the node-wide commit index advances only when every partition has committe
 });
 
 test('removing a partition with uncommitted writes unblocks the node-wide commit index', () => {
-  const commits = new Commits();
+  const commits = new CommitTracker();
   const [silent] = streams(2) as [OutgoingStream];
   const [idle, left, waiting] = [ledAt(1, 1), ledAt(2, 1), ledAt(3, 1)];
   for (const partition of [1, 2, 3]) catchUp(silent, partition, 1);

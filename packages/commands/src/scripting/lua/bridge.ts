@@ -43,7 +43,7 @@ export interface ScriptHost {
 }
 
 /** How a script in a worker ended: with its RESP reply, or with the description of a limit that it exceeded. */
-export type ScriptEnd =
+export type ScriptOutcome =
   | { readonly kind: 'reply'; readonly reply: Uint8Array }
   | { readonly kind: 'limit'; readonly problem: string };
 
@@ -59,7 +59,7 @@ export interface WorkerRun {
    * Resolves with the script's next request, or with its end. `reply` answers the previous request. Resolves with
    * `undefined` after `stop`. It never rejects.
    */
-  next(reply?: Uint8Array): Promise<CommandRequest | ScriptEnd | undefined>;
+  next(reply?: Uint8Array): Promise<CommandRequest | ScriptOutcome | undefined>;
   /** Ends the script, whatever it is doing. Does nothing if the script has ended. */
   stop(): void;
 }

@@ -9,11 +9,11 @@ import { LimitError, LuaError } from '@torc/lua/runtime/errors';
 import type { Budget } from '@torc/lua/runtime/meter';
 import { toText } from '@torc/lua/runtime/operators';
 import { LuaTable } from '@torc/lua/runtime/table';
-import { firstOf, NO_VALUES, type Results, typeName, type Value } from '@torc/lua/runtime/values';
+import { firstResultOf, NO_VALUES, type Results, typeName, type Value } from '@torc/lua/runtime/values';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Invocation, Program, ScriptEnd, ScriptHost } from './bridge.ts';
-import { raised, redisLibrary, type RunState } from './redis-library.ts';
-import { type FunctionInfo, register, type Registration } from './registration.ts';
+import type { Invocation, Program, ScriptOutcome, ScriptHost } from './bridge.ts';
+import { redisLuaError, redisLibrary, type RunState } from './redis-library.ts';
+import { type FunctionInfo, registerFunction, type Registration } from './registration.ts';
 import { ResultWriter } from './result-writer.ts';
 import { libraryName, ProgramError, scriptFlags, withoutShebang } from './shebang.ts';
 
@@ -66,9 +66,9 @@ export class Interpreter {
       ...redisLibrary(this.#state),
       register_function: (args, runtime) => {
         if (this.#registered === undefined) {
-          throw raised(runtime, 'redis.register_function can only be called on FUNCTION LOAD command');
+          throw redisLuaError(runtime, 'redis.register_function can only be called on FUNCTION LOAD command');
         }
-        register(this.#registered, args, runtime);
+        registerFunction(this.#registered, args, runtime);
         return NO_VALUES;
       },
     });
@@ -105,7 +105,7 @@ export class Interpreter {
   }
 
   /** Like `run`, for a worker: returns the reply, or the limit that was exceeded, as plain data. */
-  runToEnd(invocation: Invocation, host: ScriptHost): ScriptEnd {
+  runToEnd(invocation: Invocation, host: ScriptHost): ScriptOutcome {
     const reply = new ReplyBuffer();
     try {
       this.run(invocation, host, reply);
@@ -125,7 +125,7 @@ export class Interpreter {
 
   #resultOf(invocation: Invocation, host: ScriptHost): Value | LuaError {
     try {
-      return firstOf(this.#invoke(invocation, host));
+      return firstResultOf(this.#invoke(invocation, host));
     } catch (error) {
       if (!(error instanceof LuaError)) throw error;
       return error;

@@ -2,14 +2,14 @@
 import { sha1Hex } from '@torc/base/sha1';
 import { formatNumber } from '@torc/lua/numbers/format';
 import type { LuaError } from '@torc/lua/runtime/errors';
-import type { Arguments, Members } from '@torc/lua/runtime/host-function';
+import type { Arguments, LibraryMembers } from '@torc/lua/runtime/host-function';
 import { toNumber, toText } from '@torc/lua/runtime/operators';
 import type { Runtime } from '@torc/lua/runtime/runtime';
 import type { LuaTable } from '@torc/lua/runtime/table';
 import { NO_VALUES, type Results, type Value } from '@torc/lua/runtime/values';
 import type { RespProtocol } from '@torc/wire/resp/reply-buffer';
 import type { CommandRequest, ScriptHost } from './bridge.ts';
-import { isErrorReply, ReplyReader, tagged } from './reply-reader.ts';
+import { isErrorReply, ReplyReader, taggedTable } from './reply-reader.ts';
 import { trimLineBreaks } from './result-writer.ts';
 
 /** The version that INFO, HELLO and `redis.REDIS_VERSION` report. Clients use it to enable features. */
@@ -39,7 +39,7 @@ export interface RunState {
   protocol: RespProtocol;
 }
 
-export function redisLibrary(state: RunState): Members {
+export function redisLibrary(state: RunState): LibraryMembers {
   return {
     ...CONSTANTS,
     call: (args, runtime) => request(state, 'run', args, runtime, true),
@@ -59,12 +59,12 @@ export function redisLibrary(state: RunState): Members {
 }
 
 /** Returns the error that a function of this library raises: a table, as for the error reply of a command. */
-export function raised(runtime: Runtime, message: string): LuaError {
+export function redisLuaError(runtime: Runtime, message: string): LuaError {
   return runtime.errorWithValue(errorTable(runtime, message));
 }
 
 function errorTable(runtime: Runtime, message: string): LuaTable {
-  return tagged(runtime, 'err', `ERR ${message}`);
+  return taggedTable(runtime, 'err', `ERR ${message}`);
 }
 
 function request(
@@ -74,10 +74,10 @@ function request(
   runtime: Runtime,
   raisesErrors: boolean,
 ): Value {
-  if (host === undefined) throw raised(runtime, 'a library can run commands only inside its functions');
+  if (host === undefined) throw redisLuaError(runtime, 'a library can run commands only inside its functions');
   const words = wordsOf(args, runtime);
   if (typeof words === 'string') {
-    if (raisesErrors) throw raised(runtime, words);
+    if (raisesErrors) throw redisLuaError(runtime, words);
     return errorTable(runtime, words);
   }
   const reply = host.serve({ kind, words, protocol });
@@ -110,17 +110,17 @@ function errorReply({ values }: Arguments, runtime: Runtime): Value {
   const line = runtime.counted(text.startsWith('-') ? text.slice(1) : text);
   const space = line.indexOf(' ');
   const code = space < 0 ? 'ERR' : line.slice(0, space);
-  return tagged(runtime, 'err', `${code} ${trimLineBreaks(line.slice(space + 1))}`);
+  return taggedTable(runtime, 'err', `${code} ${trimLineBreaks(line.slice(space + 1))}`);
 }
 
 function statusReply({ values }: Arguments, runtime: Runtime): Value {
   const [text] = values;
   if (values.length !== 1 || typeof text !== 'string') return errorTable(runtime, 'wrong number or type of arguments');
-  return tagged(runtime, 'ok', text);
+  return taggedTable(runtime, 'ok', text);
 }
 
 function sha1hex({ values }: Arguments, runtime: Runtime): string {
-  if (values.length !== 1) throw raised(runtime, 'wrong number of arguments');
+  if (values.length !== 1) throw redisLuaError(runtime, 'wrong number of arguments');
   const text = toText(values[0]) ?? '';
   runtime.spend(COMMAND_STEPS + text.length);
   return runtime.counted(sha1Hex(text));
@@ -128,24 +128,24 @@ function sha1hex({ values }: Arguments, runtime: Runtime): string {
 
 /** Checks the arguments and discards the message, because the node's log never contains clients' data. */
 function log({ values }: Arguments, runtime: Runtime): Results {
-  if (values.length < 2) throw raised(runtime, 'redis.log() requires two arguments or more.');
+  if (values.length < 2) throw redisLuaError(runtime, 'redis.log() requires two arguments or more.');
   const level = toNumber(runtime, values[0]);
-  if (level === undefined) throw raised(runtime, 'First argument must be a number (log level).');
-  if (!(level > -1 && level < CONSTANTS.LOG_WARNING + 1)) throw raised(runtime, 'Invalid debug level.');
+  if (level === undefined) throw redisLuaError(runtime, 'First argument must be a number (log level).');
+  if (!(level > -1 && level < CONSTANTS.LOG_WARNING + 1)) throw redisLuaError(runtime, 'Invalid debug level.');
   return NO_VALUES;
 }
 
 function setProtocol(state: RunState, { values }: Arguments, runtime: Runtime): Results {
-  if (values.length !== 1) throw raised(runtime, 'redis.setresp() requires one argument.');
+  if (values.length !== 1) throw redisLuaError(runtime, 'redis.setresp() requires one argument.');
   const version = Math.trunc(toNumber(runtime, values[0]) ?? 0);
-  if (version !== 2 && version !== 3) throw raised(runtime, 'RESP version must be 2 or 3.');
+  if (version !== 2 && version !== 3) throw redisLuaError(runtime, 'RESP version must be 2 or 3.');
   state.protocol = version;
   return NO_VALUES;
 }
 
 /** Checks the argument and ignores it, because all replicas must have the same data. */
 function setReplication({ values }: Arguments, runtime: Runtime): Results {
-  if (values.length !== 1) throw raised(runtime, 'redis.set_repl() requires two arguments.');
+  if (values.length !== 1) throw redisLuaError(runtime, 'redis.set_repl() requires two arguments.');
   if (((toNumber(runtime, values[0]) ?? 0) & ~CONSTANTS.REPL_ALL) === 0) return NO_VALUES;
-  throw raised(runtime, 'Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
+  throw redisLuaError(runtime, 'Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
 }

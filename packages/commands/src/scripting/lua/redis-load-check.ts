@@ -8,7 +8,7 @@ import { createLibrary } from '@torc/lua/runtime/host-function';
 import { NO_VALUES } from '@torc/lua/runtime/values';
 import { LIBRARY_BUDGET } from './interpreter.ts';
 import { redisLibrary } from './redis-library.ts';
-import { register, type Registration } from './registration.ts';
+import { registerFunction, type Registration } from './registration.ts';
 import { withoutShebang } from './shebang.ts';
 
 const MEMBERS_WHILE_LOADING = /^(?:log|LOG_\w+|REDIS_VERSION\w*)$/;
@@ -28,7 +28,7 @@ export class RedisLoadCheck {
     const redis = this.#machine.defineLibrary('redis', {
       ...Object.fromEntries(members.filter(([name]) => MEMBERS_WHILE_LOADING.test(name))),
       register_function: (args) => {
-        register(this.#registered, args, runtime);
+        registerFunction(this.#registered, args, runtime);
         return NO_VALUES;
       },
     });

@@ -5,7 +5,7 @@ import { toText } from '@torc/lua/runtime/operators';
 import type { Runtime } from '@torc/lua/runtime/runtime';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { LuaFunction, type Value } from '@torc/lua/runtime/values';
-import { raised } from './redis-library.ts';
+import { redisLuaError } from './redis-library.ts';
 import { INVALID_NAME, isValidName, SCRIPT_FLAGS } from './shebang.ts';
 
 export interface FunctionInfo {
@@ -21,44 +21,44 @@ export interface Registration extends FunctionInfo {
 const FIELDS: readonly Value[] = ['function_name', 'callback', 'description', 'flags'];
 
 /** Adds a function to `registered`, whose keys are in lower case because FCALL ignores the case of a name. */
-export function register(registered: Map<string, Registration>, { values }: Arguments, runtime: Runtime): void {
+export function registerFunction(registered: Map<string, Registration>, { values }: Arguments, runtime: Runtime): void {
   if (values.length < 1 || values.length > 2) {
-    throw raised(runtime, 'wrong number of arguments to redis.register_function');
+    throw redisLuaError(runtime, 'wrong number of arguments to redis.register_function');
   }
   const registration = values.length === 1 ? fromTable(values[0], runtime) : fromPair(values, runtime);
   runtime.allocateString(registration.name.length + (registration.description?.length ?? 0));
-  if (!isValidName(registration.name)) throw raised(runtime, INVALID_NAME);
+  if (!isValidName(registration.name)) throw redisLuaError(runtime, INVALID_NAME);
   const key = registration.name.toLowerCase();
-  if (registered.has(key)) throw raised(runtime, 'Function already exists in the library');
+  if (registered.has(key)) throw redisLuaError(runtime, 'Function already exists in the library');
   registered.set(key, registration);
 }
 
 function fromPair([given, callback]: readonly Value[], runtime: Runtime): Registration {
   const name = toText(given);
-  if (name === undefined) throw raised(runtime, 'first argument to redis.register_function must be a string');
+  if (name === undefined) throw redisLuaError(runtime, 'first argument to redis.register_function must be a string');
   if (callback instanceof LuaFunction) return { name, callback, description: undefined, flags: [] };
-  throw raised(runtime, 'second argument to redis.register_function must be a function');
+  throw redisLuaError(runtime, 'second argument to redis.register_function must be a function');
 }
 
 function fromTable(table: Value, runtime: Runtime): Registration {
   if (!(table instanceof LuaTable)) {
-    throw raised(
+    throw redisLuaError(
       runtime,
       'calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).',
     );
   }
   forEachEntry(runtime, table, (key) => {
-    if (!FIELDS.includes(key)) throw raised(runtime, 'unknown argument given to redis.register_function');
+    if (!FIELDS.includes(key)) throw redisLuaError(runtime, 'unknown argument given to redis.register_function');
   });
   const name = textField(table, 'function_name', runtime);
   const description = textField(table, 'description', runtime);
   const flags = flagsOf(table.get('flags'), runtime);
   const callback = table.get('callback');
   if (callback !== undefined && !(callback instanceof LuaFunction)) {
-    throw raised(runtime, 'callback argument given to redis.register_function must be a function');
+    throw redisLuaError(runtime, 'callback argument given to redis.register_function must be a function');
   }
-  if (name === undefined) throw raised(runtime, 'redis.register_function must get a function name argument');
-  if (callback === undefined) throw raised(runtime, 'redis.register_function must get a callback argument');
+  if (name === undefined) throw redisLuaError(runtime, 'redis.register_function must get a function name argument');
+  if (callback === undefined) throw redisLuaError(runtime, 'redis.register_function must get a callback argument');
   return { name, callback, description, flags };
 }
 
@@ -66,13 +66,16 @@ function textField(table: LuaTable, field: string, runtime: Runtime): string | u
   const value = table.get(field);
   const text = toText(value);
   if (value === undefined || text !== undefined) return text;
-  throw raised(runtime, `${field} argument given to redis.register_function must be a string`);
+  throw redisLuaError(runtime, `${field} argument given to redis.register_function must be a string`);
 }
 
 function flagsOf(list: Value, runtime: Runtime): readonly string[] {
   if (list === undefined) return [];
   if (!(list instanceof LuaTable)) {
-    throw raised(runtime, 'flags argument to redis.register_function must be a table representing function flags');
+    throw redisLuaError(
+      runtime,
+      'flags argument to redis.register_function must be a table representing function flags',
+    );
   }
   const given = new Set<Value>();
   for (let index = 1; list.get(index) !== undefined; index += 1) {
@@ -80,6 +83,6 @@ function flagsOf(list: Value, runtime: Runtime): readonly string[] {
     given.add(list.get(index));
   }
   const flags = SCRIPT_FLAGS.filter((flag) => given.has(flag));
-  if (flags.length < given.size) throw raised(runtime, 'unknown flag given');
+  if (flags.length < given.size) throw redisLuaError(runtime, 'unknown flag given');
   return flags;
 }

@@ -16,7 +16,7 @@ export function isErrorReply(reply: Uint8Array): boolean {
 }
 
 /** Creates a table with one field, such as `{ok = 'OK'}`. Scripts use such tables for the types that Lua lacks. */
-export function tagged(runtime: Runtime, tag: string, value: Value): LuaTable {
+export function taggedTable(runtime: Runtime, tag: string, value: Value): LuaTable {
   const table = runtime.newTable();
   runtime.store(table, tag, value);
   return table;
@@ -42,19 +42,19 @@ export class ReplyReader {
       case '$':
         return this.#string();
       case '+':
-        return tagged(runtime, 'ok', runtime.counted(this.#line()));
+        return taggedTable(runtime, 'ok', runtime.counted(this.#line()));
       case '-':
-        return tagged(runtime, 'err', runtime.counted(this.#line()));
+        return taggedTable(runtime, 'err', runtime.counted(this.#line()));
       case '*':
         return this.#array();
       case '%':
-        return tagged(runtime, 'map', this.#entries(true));
+        return taggedTable(runtime, 'map', this.#entries(true));
       case '~':
-        return tagged(runtime, 'set', this.#entries(false));
+        return taggedTable(runtime, 'set', this.#entries(false));
       case ',':
-        return tagged(runtime, 'double', Number(this.#line().replace('inf', 'Infinity')));
+        return taggedTable(runtime, 'double', Number(this.#line().replace('inf', 'Infinity')));
       case '=':
-        return tagged(runtime, 'verbatim_string', this.#verbatim());
+        return taggedTable(runtime, 'verbatim_string', this.#verbatim());
       default:
         // The only other type that Torc's commands write is the null of RESP3.
         this.#line();
@@ -84,7 +84,7 @@ export class ReplyReader {
 
   #verbatim(): LuaTable {
     const text = this.#string() as string;
-    const table = tagged(this.#runtime, 'string', text.slice('txt:'.length));
+    const table = taggedTable(this.#runtime, 'string', text.slice('txt:'.length));
     this.#runtime.store(table, 'format', text.slice(0, 'txt'.length));
     return table;
   }

@@ -2,12 +2,17 @@
  * The `cjson` library (Lua CJSON 2.1.0). Unlike in Redis, a changed setting lasts only until the script ends, so one
  * client's script cannot change the results of another's.
  */
-import { createLibrary, type Arguments, type HostBody, type Members } from '../../runtime/host-function.ts';
+import {
+  createLibrary,
+  type Arguments,
+  type HostFunctionBody,
+  type LibraryMembers,
+} from '../../runtime/host-function.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { Value } from '../../runtime/values.ts';
 import { decodeJson } from './decoder.ts';
 import { encodeJson } from './encoder.ts';
-import { JSON_NULL, Settings, type Switch } from './settings.ts';
+import { JSON_NULL, Settings, type ToggleSetting } from './settings.ts';
 
 type SettingOfType<T> = { [Name in keyof Settings]: Settings[Name] extends T ? Name : never }[keyof Settings];
 
@@ -17,7 +22,7 @@ type Accessor = (settings: Settings, args: Arguments, at: number) => Value;
 const MAX_INT32 = 2 ** 31 - 1;
 const MODULE_BYTES = 4096;
 
-export function cjsonLibrary(): Members {
+export function cjsonLibrary(): LibraryMembers {
   let settings = new Settings();
   let settingsRun = 0;
   const current = (runtime: Runtime): Settings => {
@@ -25,7 +30,7 @@ export function cjsonLibrary(): Members {
     return settings;
   };
   const configure =
-    (...accessors: Accessor[]): HostBody =>
+    (...accessors: Accessor[]): HostFunctionBody =>
     (args, runtime) => {
       if (args.count > accessors.length) throw args.error(accessors.length, 'found too many arguments');
       return accessors.map((access, at) => access(current(runtime), args, at));
@@ -71,11 +76,11 @@ function integer(name: SettingOfType<number>, min: number, max = MAX_INT32): Acc
   };
 }
 
-function toggle(name: SettingOfType<Switch>, options: readonly Switch[] = ['off', 'on']): Accessor {
+function toggle(name: SettingOfType<ToggleSetting>, options: readonly ToggleSetting[] = ['off', 'on']): Accessor {
   return (settings, args, at) => {
     const value = args.values[at];
     if (typeof value === 'boolean') settings[name] = value ? 'on' : 'off';
-    else settings[name] = args.option(at, options, settings[name]) as Switch;
+    else settings[name] = args.option(at, options, settings[name]) as ToggleSetting;
     return settings[name] === 'null' ? 'null' : settings[name] === 'on';
   };
 }

@@ -1,5 +1,5 @@
 /** The `string` library (Lua 5.1 manual, section 5.4). Letters are those of ASCII, as in the C locale. */
-import { MAX_RESULTS, type Arguments, type Members } from '../../runtime/host-function.ts';
+import { MAX_RESULTS, type Arguments, type LibraryMembers } from '../../runtime/host-function.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { Value } from '../../runtime/values.ts';
 import { reverseBytes } from '../binary.ts';
@@ -11,7 +11,7 @@ import { find, gmatch, gsub, match } from './search.ts';
 /** A long string is converted in blocks, so that the conversion can be interrupted. */
 const BLOCK_BYTES = 4096;
 
-export function stringLibrary(): Members {
+export function stringLibrary(): LibraryMembers {
   const patterns = new PatternCache();
   return {
     byte,

@@ -4,7 +4,7 @@
  */
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { Value } from '../../runtime/values.ts';
-import type { ByteSet, Item } from './pattern.ts';
+import type { ByteSet, PatternItem } from './pattern.ts';
 
 export const NO_MATCH = -1;
 const MAX_CAPTURES = 32;
@@ -15,10 +15,10 @@ const POSITION = -2;
 export class Matcher {
   readonly #runtime: Runtime;
   readonly #subject: string;
-  readonly #items: readonly Item[];
+  readonly #items: readonly PatternItem[];
   readonly #captures: { readonly start: number; end: number }[] = [];
 
-  constructor(runtime: Runtime, subject: string, items: readonly Item[]) {
+  constructor(runtime: Runtime, subject: string, items: readonly PatternItem[]) {
     this.#runtime = runtime;
     this.#subject = subject;
     this.#items = items;

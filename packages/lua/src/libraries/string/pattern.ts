@@ -7,7 +7,7 @@ import type { Meter } from '../../runtime/meter.ts';
 /** Has one element for each byte value: 1 if the byte belongs to the set, and otherwise 0. */
 export type ByteSet = Uint8Array;
 
-export type Item =
+export type PatternItem =
   | { readonly kind: 'one' | '?' | '*' | '+' | '-' | 'frontier'; readonly set: ByteSet }
   | { readonly kind: 'open' | 'close' | 'position' | 'end' }
   | { readonly kind: 'balanced'; readonly open: number; readonly close: number }
@@ -46,9 +46,9 @@ const CLASSES: ReadonlyMap<string, ByteSet> = new Map(
  * run that overflows the cache pays for filling it.
  */
 export class PatternCache {
-  readonly #patterns = new Map<string, readonly Item[]>();
+  readonly #patterns = new Map<string, readonly PatternItem[]>();
 
-  get(pattern: string, meter: Meter): readonly Item[] {
+  get(pattern: string, meter: Meter): readonly PatternItem[] {
     if (pattern.length > MAX_CACHED_LENGTH) return compilePattern(pattern, meter);
     meter.spend(pattern.length);
     let items = this.#patterns.get(pattern);
@@ -65,11 +65,11 @@ export class PatternCache {
   }
 }
 
-function compilePattern(text: string, meter: Meter | undefined): Item[] {
+function compilePattern(text: string, meter: Meter | undefined): PatternItem[] {
   meter?.allocate(text.length * ITEM_BYTES);
   // A pattern ends at its first zero byte, as a C string does.
   const [pattern = ''] = text.split('\0', 1);
-  const items: Item[] = [];
+  const items: PatternItem[] = [];
   for (let at = 0; at < pattern.length; ) {
     meter?.spend(1);
     const [item, end] = readSpecialItem(pattern, at, meter) ?? readRepeatedSet(pattern, at, meter);
@@ -79,7 +79,11 @@ function compilePattern(text: string, meter: Meter | undefined): Item[] {
   return items;
 }
 
-function readSpecialItem(pattern: string, at: number, meter: Meter | undefined): [Item, end: number] | undefined {
+function readSpecialItem(
+  pattern: string,
+  at: number,
+  meter: Meter | undefined,
+): [PatternItem, end: number] | undefined {
   const [char, next] = [pattern.charAt(at), pattern.charAt(at + 1)];
   if (char === '(') return next === ')' ? [{ kind: 'position' }, at + 2] : [{ kind: 'open' }, at + 1];
   if (char === ')') return [{ kind: 'close' }, at + 1];
@@ -97,7 +101,7 @@ function readSpecialItem(pattern: string, at: number, meter: Meter | undefined):
   return set === undefined ? malformed("malformed pattern (missing ']')") : [{ kind: 'frontier', set }, end];
 }
 
-function readRepeatedSet(pattern: string, at: number, meter: Meter | undefined): [Item, end: number] {
+function readRepeatedSet(pattern: string, at: number, meter: Meter | undefined): [PatternItem, end: number] {
   const char = pattern.charAt(at);
   let [set, end] = [char === '.' ? ANY_BYTE : SINGLE_BYTES[pattern.charCodeAt(at)], at + 1];
   if (char === '%') [set, end] = [escapedSet(pattern.charAt(at + 1)), at + 2];
@@ -142,7 +146,7 @@ function escapedSet(char: string): ByteSet {
   return CLASSES.get(char) ?? (SINGLE_BYTES[char.charCodeAt(0)] as ByteSet);
 }
 
-function malformed(message: string): [Item, end: number] {
+function malformed(message: string): [PatternItem, end: number] {
   return [{ kind: 'error', message }, 0];
 }
 

@@ -1,9 +1,17 @@
 /** The functions of the `string` library that search: `find`, `match`, `gmatch` and `gsub`. */
 import { HostFunction, type Arguments } from '../../runtime/host-function.ts';
-import { index, meteredText } from '../../runtime/operators.ts';
+import { index, toTextMetered } from '../../runtime/operators.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { LuaTable } from '../../runtime/table.ts';
-import { firstOf, isTruthy, LuaFunction, NO_VALUES, typeName, type Results, type Value } from '../../runtime/values.ts';
+import {
+  firstResultOf,
+  isTruthy,
+  LuaFunction,
+  NO_VALUES,
+  typeName,
+  type Results,
+  type Value,
+} from '../../runtime/values.ts';
 import { StringBuilder } from '../string-builder.ts';
 import { Matcher, NO_MATCH } from './matcher.ts';
 import type { PatternCache } from './pattern.ts';
@@ -58,7 +66,7 @@ export function gsub(args: Arguments, runtime: Runtime, patterns: PatternCache):
   const subject = args.string(0);
   const pattern = args.string(1);
   const maxCount = args.int32(3, subject.length + 1);
-  const replacement = meteredText(runtime, args.values[2]) ?? args.values[2];
+  const replacement = toTextMetered(runtime, args.values[2]) ?? args.values[2];
   if (!(typeof replacement === 'string' || replacement instanceof LuaTable || replacement instanceof LuaFunction)) {
     throw args.error(2, 'string/function/table expected');
   }
@@ -111,9 +119,9 @@ function lookUp(
 ): string | undefined {
   const args = source instanceof LuaTable ? [matcher.capture(0, start, end)] : matcher.captures(start, end);
   const caller = runtime.enterHostFrame();
-  const value = source instanceof LuaTable ? index(runtime, source, args[0]) : firstOf(source.invoke(args));
+  const value = source instanceof LuaTable ? index(runtime, source, args[0]) : firstResultOf(source.invoke(args));
   runtime.frame = caller;
-  const text = meteredText(runtime, value);
+  const text = toTextMetered(runtime, value);
   if (text === undefined && isTruthy(value)) throw runtime.error(`invalid replacement value (a ${typeName(value)})`);
   return text;
 }

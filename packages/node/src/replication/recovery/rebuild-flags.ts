@@ -4,11 +4,11 @@
  * date for a while, and changing it does not start a new Raft term.
  */
 import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
-import { runAside } from '@torc/storage/run-aside';
+import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
+import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/messages';
 import type { PlacementRequests } from '../../membership/placement-requests.ts';
-import type { Needs } from '../../shared-parts.ts';
+import type { Dependencies } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
 /**
@@ -17,7 +17,7 @@ import type { Partitions } from '../partitions.ts';
  */
 const LOOK_MS = 500;
 
-export interface RebuildFlagsParts extends Needs<'clock' | 'probe' | 'ring'> {
+export interface RebuildFlagsParts extends Dependencies<'clock' | 'probe' | 'ring'> {
   readonly requests: PlacementRequests;
 }
 
@@ -33,7 +33,7 @@ export class RebuildFlags {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
     const { clock, ring } = this.#parts;
-    const wrong: Record<ChangeReplicas['change'], ReplicaName[]> = { rebuilding: [], filled: [] };
+    const wrong: Record<ChangeReplicasRequest['change'], ReplicaReference[]> = { rebuilding: [], filled: [] };
     for (const { partition, placement } of partitions.all()) {
       const own = placement.replicas.find(({ actor }) => actor === ring.actor);
       const state = maintenance.stateOf(partition);
@@ -48,10 +48,11 @@ export class RebuildFlags {
       });
     }
     const change = wrong.filled.length > 0 ? 'filled' : 'rebuilding';
-    if (wrong[change].length > 0) void runAside(clock, this.#ask(change, wrong[change].slice(0, PEER_LIMITS.replicas)));
+    if (wrong[change].length > 0)
+      void runInBackground(clock, this.#ask(change, wrong[change].slice(0, PEER_LIMITS.replicas)));
   }
 
-  async #ask(change: ChangeReplicas['change'], replicas: readonly ReplicaName[]): Promise<void> {
+  async #ask(change: ChangeReplicasRequest['change'], replicas: readonly ReplicaReference[]): Promise<void> {
     const { clock, probe, requests } = this.#parts;
     this.#dueMs = Number.POSITIVE_INFINITY;
     try {

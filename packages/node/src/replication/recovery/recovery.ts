@@ -3,36 +3,36 @@ import { Refusal } from '@torc/base/errors';
 import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/recovery-plan';
-import { SKEW_MS } from '../../peers/receive-message.ts';
-import type { Needs } from '../../shared-parts.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
+import type { Dependencies } from '../../shared-parts.ts';
 import { sleep } from '../../time/sleep.ts';
-import { placedHint } from '../copies/hint-records.ts';
-import type { EngineCopies } from '../engine-copies.ts';
+import { withLocalPartition } from '../replica-store/hint-records.ts';
+import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
-import type { Placing } from '../placing.ts';
-import { DamageCare } from './damage-care.ts';
+import type { PlacementApplier } from '../placement-applier.ts';
+import { DamageRepair } from './damage-repair.ts';
 import { RebuildFlags, type RebuildFlagsParts } from './rebuild-flags.ts';
 
 /** Maximum time that a shutdown waits for other replicas to take over leadership. */
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
-export interface RecoveryParts extends RebuildFlagsParts, Needs<'recoveryStatus' | 'node'> {
-  readonly copies: EngineCopies;
-  readonly placing: Placing;
+export interface RecoveryParts extends RebuildFlagsParts, Dependencies<'recoveryStatus' | 'node'> {
+  readonly store: EngineReplicaStore;
+  readonly placing: PlacementApplier;
   partitions(): Partitions;
   /** The replication protocol. Undefined after a full disk has rolled a log batch back, until the protocol restarts. */
   leadership(): Leadership | undefined;
 }
 
 /** The state of one of this node's replicas, as reported to `torc recover`. */
-export interface NamedReport extends ReplicaReport {
+export interface PartitionReplicaReport extends ReplicaReport {
   readonly placementClass: string;
   readonly partition: number;
 }
 
 export class Recovery {
-  readonly damage: DamageCare;
+  readonly damage: DamageRepair;
   readonly #parts: RecoveryParts;
   readonly #flags: RebuildFlags;
   #isStopping = false;
@@ -40,7 +40,7 @@ export class Recovery {
   constructor(parts: RecoveryParts) {
     this.#parts = parts;
     this.#flags = new RebuildFlags(parts);
-    this.damage = new DamageCare(parts);
+    this.damage = new DamageRepair(parts);
   }
 
   #condition(): number {
@@ -48,8 +48,8 @@ export class Recovery {
   }
 
   tick(nowMs: number): void {
-    const { copies, placing, ring, recoveryStatus } = this.#parts;
-    if (placing.lacksMarks(copies)) recoveryStatus.suspect('marks');
+    const { store, placing, ring, recoveryStatus } = this.#parts;
+    if (placing.hasLostState(store)) recoveryStatus.suspect('marks');
     // Get the protocol instance only now, because the call of `suspect` above restarts the protocol with a new
     // instance.
     const leadership = this.#parts.leadership();
@@ -66,17 +66,17 @@ export class Recovery {
    * the ignored message was an append. The caller must then end that replication stream.
    */
   receive(leadership: Leadership, from: number, message: Message): boolean {
-    const { clock, copies, node, placing, recoveryStatus } = this.#parts;
+    const { clock, store, node, placing, recoveryStatus } = this.#parts;
     // Ignore a peer that has not accepted this node's startup greeting yet: it may have evidence that this node's disk
     // is an old copy.
     if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'append';
-    if (message.type === 'append' && node.engine.isOverrun) return false;
-    if (message.type === 'ballot') placing.place(leadership, copies);
+    if (message.type === 'append' && node.engine.isOverHardLimit) return false;
+    if (message.type === 'ballot') placing.place(leadership, store);
     if (message.type === 'append' && message.entries.index.length + message.catchUps.length > 0)
-      node.stamps.cover(message.stamp - 1, SKEW_MS);
+      node.stamps.cover(message.stamp - 1, MAX_CLOCK_SKEW_MS);
     leadership.receive(from, message.type === 'hints' ? this.#placed(message) : message, clock.monotonicMs());
     if (message.type === 'ack') leadership.maintenance.setCondition(from, message.condition);
-    for (let spoiled = copies.spoiled.pop(); spoiled !== undefined; spoiled = copies.spoiled.pop()) {
+    for (let spoiled = store.failedPartitions.pop(); spoiled !== undefined; spoiled = store.failedPartitions.pop()) {
       leadership.maintenance.discard(spoiled);
     }
     return true;
@@ -86,14 +86,14 @@ export class Recovery {
    * Durably marks the replicas as empty, because the disk was replaced or restored. Returns false if it must be
    * retried.
    */
-  forgetCopies(): boolean {
-    const { copies, placing } = this.#parts;
+  markReplicasEmpty(): boolean {
+    const { store, placing } = this.#parts;
     if (this.#parts.leadership() === undefined) return false;
-    placing.forget(copies);
-    if (!copies.commit()) return false;
-    if (copies.areMarksLost) copies.refused();
-    if (!placing.lacksMarks(copies)) return true;
-    this.damage.giveUp(() => true);
+    placing.forget(store);
+    if (!store.commit()) return false;
+    if (store.isStateLost) store.refused();
+    if (!placing.hasLostState(store)) return true;
+    this.damage.dropBlocks(() => true);
     return false;
   }
 
@@ -123,7 +123,7 @@ export class Recovery {
    * Returns a status report for each of this node's voting replicas. The list is empty while the node suspects that its
    * disk has lost data, or has not yet ruled that out.
    */
-  reports(): NamedReport[] {
+  reports(): PartitionReplicaReport[] {
     const { partitions } = this.#parts.placing;
     return [...partitions.all()].flatMap(({ partition }) => {
       if (!partitions.countedOf(partition).includes(this.#parts.ring.actor)) return [];
@@ -135,17 +135,17 @@ export class Recovery {
 
   /** Durably applies a recovery step that an operator has confirmed. Returns the number of replicas that it changed. */
   recover(step: RecoveryStep, placementClass: string, indexes: readonly number[]): number {
-    const { copies, placing, ring } = this.#parts;
+    const { store, placing, ring } = this.#parts;
     if (this.#parts.leadership() === undefined || ring.topology.partitionBits !== placing.partitions.bits) return 0;
     const taken = indexes.filter((index) => {
       const partition = placing.partitions.numberAt(placementClass, index);
       return partition !== undefined && this.#parts.leadership()?.maintenance.recover(partition, step) === true;
     });
-    return copies.commit() ? taken.length : 0;
+    return store.commit() ? taken.length : 0;
   }
 
   #placed(message: HintMessage): HintMessage {
-    const place = (hint: Hint): Hint => placedHint(hint, this.#parts.placing.partitions);
+    const place = (hint: Hint): Hint => withLocalPartition(hint, this.#parts.placing.partitions);
     const keep = this.#parts.ring.keepsHints ? message.keep.map(place) : [];
     return { ...message, keep, give: message.give.map(place) };
   }

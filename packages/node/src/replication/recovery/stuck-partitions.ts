@@ -1,6 +1,6 @@
 /** Finds the partitions that cannot elect a leader, from the replica reports of all members. */
 import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/replication/recovery-plan';
-import type { NamedReport } from './recovery.ts';
+import type { PartitionReplicaReport } from './recovery.ts';
 
 export interface StuckPartition {
   readonly placementClass: string;
@@ -13,13 +13,13 @@ export interface StuckPartition {
   readonly at: readonly string[];
 }
 
-export function stepNamed(name: string): RecoveryStep | undefined {
+export function parseRecoveryStep(name: string): RecoveryStep | undefined {
   return RECOVERY_STEPS.find((step) => step === name.toLowerCase());
 }
 
 /** Returns the partitions that cannot elect a leader. `reports` must map every member's name to its replica states. */
-export function stuckPartitions(reports: ReadonlyMap<string, readonly NamedReport[]>): StuckPartition[] {
-  const partitions = new Map<string, (NamedReport & { readonly node: string })[]>();
+export function stuckPartitions(reports: ReadonlyMap<string, readonly PartitionReplicaReport[]>): StuckPartition[] {
+  const partitions = new Map<string, (PartitionReplicaReport & { readonly node: string })[]>();
   for (const [node, own] of reports) {
     for (const report of own) {
       const name = `${report.partition} ${report.placementClass}`;
@@ -29,7 +29,7 @@ export function stuckPartitions(reports: ReadonlyMap<string, readonly NamedRepor
   const stuck = [...partitions.values()].flatMap((replicas) => {
     const plan = planRecovery(replicas);
     if (plan === undefined) return [];
-    const { placementClass, partition } = replicas[0] as NamedReport;
+    const { placementClass, partition } = replicas[0] as PartitionReplicaReport;
     const lost = namesOf(replicas.filter((replica) => !plan.left.includes(replica)));
     return [{ placementClass, partition, left: namesOf(plan.left), lost, step: plan.step, at: namesOf(plan.at) }];
   });

@@ -1,7 +1,7 @@
 /** Decides whether a node may create collections. A ring may not while a member might run an older release. */
 import { Refusal } from '@torc/base/errors';
 
-export interface GateKeeper {
+export interface CollectionGatePolicy {
   /** Explains to a client why the gate is closed. */
   readonly refusal: string;
   /** Returns a short pause if the gate is about to open. The caller then checks again. */
@@ -10,7 +10,7 @@ export interface GateKeeper {
 
 export class CollectionGate {
   /** Undefined while the gate is open, as it always is on a standalone node. */
-  keeper: GateKeeper | undefined;
+  keeper: CollectionGatePolicy | undefined;
 
   /** Throws a `Refusal` if the gate is closed. */
   require(): void {

@@ -6,9 +6,9 @@ import type { ValueType } from '@torc/base/record/value-type';
 import type { Draft } from '@torc/collections/pages/draft';
 import {
   type CollectionId,
-  type Identity,
-  OWNER_KIND,
-  OWNER_PAGE,
+  type CollectionIdentity,
+  OWNER_PAGE_KIND,
+  OWNER_PAGE_NUMBER,
   type PageStore,
 } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
@@ -33,7 +33,7 @@ export interface PageEditor {
   createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange;
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
   editHead(head: OpenedHead, content: ByteRange): Draft;
-  newIdentity(db: number, position: number): Identity;
+  newIdentity(db: number, position: number): CollectionIdentity;
   detached(db: number, id: CollectionId): void;
 }
 
@@ -78,11 +78,11 @@ export class CollectionStore implements PageStore, OpenedHead {
   }
 
   /** The owner page is its kind, followed by the collection's key. */
-  identify(): Identity {
+  identify(): CollectionIdentity {
     const { key } = this;
     const identity = this.#writes().newIdentity(key.bucket, key.position);
-    const { bytes, start } = this.create(identity, OWNER_PAGE, 1 + key.end - key.start);
-    bytes[start] = OWNER_KIND;
+    const { bytes, start } = this.create(identity, OWNER_PAGE_NUMBER, 1 + key.end - key.start);
+    bytes[start] = OWNER_PAGE_KIND;
     copyBytes(key.bytes, key.start, key.end, bytes, start + 1);
     return identity;
   }

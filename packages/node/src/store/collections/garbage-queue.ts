@@ -2,14 +2,14 @@
  * The collections that may have pages to free, for the collector (`collector/collector.ts`). An entry is only a
  * suggestion: the write that added it may be dropped or rolled back, and RENAME adds a collection that lives on.
  */
-import { winnerType, winnerValueAt } from '@torc/base/record/single';
+import { winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
 import { PAGE, STRING, type ValueType } from '@torc/base/record/value-type';
-import { idIn, idStampIn } from '@torc/collections/pages/head';
+import { readCollectionId, readCollectionIdStamp } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { RecordView } from '@torc/storage/read/record-view';
 import type { NextVersion } from '../views.ts';
 
-export interface Garbage {
+export interface GarbageEntry {
   readonly db: number;
   readonly id: CollectionId;
   /** How far the collector has freed the pages. It holds only in that term, and until a batch is rolled back. */
@@ -28,7 +28,7 @@ export class GarbageQueue {
   onAdd: () => void = () => {};
   /** Called, like `onAdd`, when a collection gets its first page. */
   onNewId: () => void = () => {};
-  #entries = new Map<string, Garbage>();
+  #entries = new Map<string, GarbageEntry>();
   #takenCount = 0;
 
   /** Includes the entries that `takeAll` has yet to yield. */
@@ -46,21 +46,23 @@ export class GarbageQueue {
 
   /** Call before the record `old` is replaced. `next` is the new version, if the caller knows it. */
   replaces(db: number, { bytes, start }: RecordView, next?: NextVersion): void {
-    if (!isHead(winnerType(bytes, start))) return;
-    const headAt = winnerValueAt(bytes, start);
+    if (!isCollectionHead(winnerType(bytes, start))) return;
+    const headAt = winnerValueOffset(bytes, start);
     const keepsId =
-      next !== undefined && isHead(next.type) && idStampIn(next.bytes, next.valueStart) === idStampIn(bytes, headAt);
+      next !== undefined &&
+      isCollectionHead(next.type) &&
+      readCollectionIdStamp(next.bytes, next.valueStart) === readCollectionIdStamp(bytes, headAt);
     if (!keepsId) this.addHead(db, bytes, headAt);
   }
 
   /** Adds the collection whose head begins at `at`, if it has pages. */
   addHead(db: number, bytes: Uint8Array, at: number): void {
-    const id = idIn(bytes, at);
+    const id = readCollectionId(bytes, at);
     if (id !== undefined) this.add(db, id);
   }
 
   /** Removes and yields the present entries, oldest first. Entries that are added meanwhile stay. */
-  *takeAll(): Generator<Garbage> {
+  *takeAll(): Generator<GarbageEntry> {
     const taken = this.#entries;
     this.#entries = new Map();
     this.#takenCount = taken.size;
@@ -75,12 +77,12 @@ export class GarbageQueue {
   }
 
   /** Returns an unfinished entry to the queue. */
-  putBack(garbage: Garbage): void {
+  putBack(garbage: GarbageEntry): void {
     this.#entries.set(nameOf(garbage.db, garbage.id), garbage);
   }
 }
 
-export function isHead(type: ValueType): boolean {
+export function isCollectionHead(type: ValueType): boolean {
   return type !== STRING && type !== PAGE;
 }
 

@@ -5,7 +5,7 @@
  *
  * All are big-endian, so the pages of one collection form a key range that begins with its owner page.
  */
-import { readU32BigEndian, wordsOf } from '@torc/base/bytes';
+import { readU32BigEndian, dataViewOf } from '@torc/base/bytes';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, pageBucketOf, writeKeyPrefix } from '@torc/storage/key';
 
@@ -25,7 +25,7 @@ export class PageKey {
     key.bytes = new Uint8Array(KEY_PREFIX_BYTES + PAGE_KEY_BYTES);
     key.start = KEY_PREFIX_BYTES;
     key.end = key.bytes.length;
-    this.encoded = wordsOf(key.bytes);
+    this.encoded = dataViewOf(key.bytes);
   }
 
   /** The result is valid until the next call. */

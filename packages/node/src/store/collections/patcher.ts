@@ -5,8 +5,8 @@
  * A patch is used only if the draft's base is the very record that the active memtable holds. The first change of a
  * record in each memtable is therefore logged whole.
  */
-import { MAX_PATCHED_BYTES, PATCH_HEAD_BYTES, Patch, writePatchHead } from '@torc/base/record/patch';
-import type { BlindVersion } from '@torc/base/record/single';
+import { MAX_PATCHED_RECORD_BYTES, PATCH_HEADER_BYTES, Patch, writePatchHeader } from '@torc/base/record/patch';
+import type { BlindWriteMetadata } from '@torc/base/record/encoded-record';
 import type { Draft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
@@ -15,7 +15,7 @@ import type { RunningCommand } from '../running-command.ts';
 export class Patcher {
   readonly #engine: Engine;
   readonly #running: RunningCommand;
-  readonly #patch = new Patch().aim(new Uint8Array(MAX_PATCHED_BYTES), 0, 0);
+  readonly #patch = new Patch().pointAt(new Uint8Array(MAX_PATCHED_RECORD_BYTES), 0, 0);
 
   constructor(engine: Engine, running: RunningCommand) {
     this.#engine = engine;
@@ -26,7 +26,7 @@ export class Patcher {
    * Makes `draft` the next version of the record at `ref` in the active memtable. It must keep the stored type and
    * expiry. Returns false, and changes nothing, if the record must be written whole.
    */
-  write(ref: number, draft: Draft, version: BlindVersion): boolean {
+  write(ref: number, draft: Draft, version: BlindWriteMetadata): boolean {
     const { memtable } = this.#engine;
     const { base } = draft;
     const words = memtable.wordsOf(ref);
@@ -36,13 +36,13 @@ export class Patcher {
     const isStored = base.words === words && base.end === at + recordBytes && base.length === valueBytes;
     if (!isStored || words.getUint32(at + 12, true) !== version.actor) return false;
     const newBytes = recordBytes - valueBytes + draft.sizeBytes;
-    if (PATCH_HEAD_BYTES + draft.spliceBytes >= Math.min(newBytes, MAX_PATCHED_BYTES)) return false;
+    if (PATCH_HEADER_BYTES + draft.spliceBytes >= Math.min(newBytes, MAX_PATCHED_RECORD_BYTES)) return false;
     const patch = this.#patch;
-    writePatchHead(patch.words, words, at, version);
-    patch.end = draft.writeSplices(patch.words, PATCH_HEAD_BYTES);
+    writePatchHeader(patch.words, words, at, version);
+    patch.end = draft.writeSplices(patch.words, PATCH_HEADER_BYTES);
     if (!this.#engine.patch(ref, patch)) return false;
     // Followers that are catching up get the whole record, so that size counts towards the command's limit.
-    if (this.#running.isOn) this.#running.wrote(at - memtable.keyAt(ref) - KEY_PREFIX_BYTES + newBytes);
+    if (this.#running.isActive) this.#running.wrote(at - memtable.keyAt(ref) - KEY_PREFIX_BYTES + newBytes);
     return true;
   }
 }

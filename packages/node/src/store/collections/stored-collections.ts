@@ -3,7 +3,7 @@ import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 import type { Random } from '@torc/base/ports/random';
 import { Collection } from '@torc/collections/collection';
-import type { CollectionId, Identity } from '@torc/collections/pages/page-store';
+import type { CollectionId, CollectionIdentity } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
@@ -60,7 +60,7 @@ export class StoredCollections implements PageReader {
   }
 
   /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
-  newIdentity(position: number): Identity {
+  newIdentity(position: number): CollectionIdentity {
     const { random, reusesIds, stamps } = this.#parts;
     const seen = { highest: 0 };
     stamps.prepare(seen);

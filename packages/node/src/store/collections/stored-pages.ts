@@ -1,24 +1,24 @@
 /** Reads and writes the pages of collections in the storage engine. A page is a record with a single version. */
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, copyWords } from '@torc/base/bytes';
-import { writeFirstRecord } from '@torc/base/record/in-place';
+import { copyBytes, copyViewBytes } from '@torc/base/bytes';
+import { writeInitialRecord } from '@torc/base/record/in-place';
 import {
-  blindRecordBytes,
-  type BlindVersion,
+  blindWriteRecordBytes,
+  type BlindWriteMetadata,
   winnerType,
-  winnerValueAt,
+  winnerValueOffset,
   winnerValueBytes,
-} from '@torc/base/record/single';
+} from '@torc/base/record/encoded-record';
 import { PAGE } from '@torc/base/record/value-type';
 import type { Draft } from '@torc/collections/pages/draft';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import { ABSENT } from '../absent-record.ts';
+import { ABSENT_RECORD } from '../absent-record.ts';
 import type { RunningCommand } from '../running-command.ts';
-import { PageEntries } from './page-entries.ts';
+import { PageLookupCache } from './page-lookup-cache.ts';
 import { PageKey } from './page-key.ts';
 import type { Patcher } from './patcher.ts';
 
@@ -43,9 +43,9 @@ export class StoredPages {
   readonly #running: RunningCommand;
   readonly #patcher: Patcher;
   readonly #key = new PageKey();
-  readonly #entries = new PageEntries();
+  readonly #entries = new PageLookupCache();
   readonly #view = new RecordView();
-  readonly #version: BlindVersion;
+  readonly #version: BlindWriteMetadata;
   #slab = ByteRange.of(new Uint8Array(0));
   #slabEnd = 0;
   /** Whether the lookup of the page in `#key` has thrown. */
@@ -70,31 +70,32 @@ export class StoredPages {
 
   /**
    * Returns a page's contents, or `undefined` if there is no such page. They are valid until the node's next write or
-   * the end of the event-loop turn, or for ever if `copies` is set. Throws `NEEDS_LOAD` if a disk read is needed.
+   * the end of the event-loop turn, or for ever if `mustCopy` is set. Throws `NEEDS_DISK_ERROR` if a disk read is
+   * needed.
    */
-  read(db: number, id: CollectionId, number: number, copies: boolean): ByteRange | undefined {
+  read(db: number, id: CollectionId, number: number, mustCopy: boolean): ByteRange | undefined {
     const { memtable } = this.#engine;
     const key = this.#key.aim(db, id, number);
     this.lookups += 1;
-    const ref = copies ? 0 : this.#entries.find(memtable, this.#key, id, number);
-    if (ref === 0) return this.#readBelow(key, copies);
+    const ref = mustCopy ? 0 : this.#entries.find(memtable, this.#key, id, number);
+    if (ref === 0) return this.#readBelow(key, mustCopy);
     const bytes = memtable.bytesOf(ref);
     const start = memtable.recordAt(ref);
     if (winnerType(bytes, start) !== PAGE) return undefined;
-    const valueAt = winnerValueAt(bytes, start);
+    const valueAt = winnerValueOffset(bytes, start);
     return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winnerValueBytes(bytes, start));
   }
 
-  #readBelow(key: EngineKey, copies: boolean): ByteRange | undefined {
+  #readBelow(key: EngineKey, mustCopy: boolean): ByteRange | undefined {
     const view = this.#view;
     this.#hasMissed = true;
     const isFound = this.#engine.read(key, view);
     this.#hasMissed = false;
     const { bytes, start } = view;
     if (!isFound || winnerType(bytes, start) !== PAGE) return undefined;
-    const valueAt = winnerValueAt(bytes, start);
+    const valueAt = winnerValueOffset(bytes, start);
     const valueEnd = valueAt + winnerValueBytes(bytes, start);
-    const words = copies ? undefined : this.#engine.lend(view);
+    const words = mustCopy ? undefined : this.#engine.lend(view);
     return words === undefined ? this.copy(bytes, valueAt, valueEnd) : new ByteRange(bytes, words, valueAt, valueEnd);
   }
 
@@ -133,10 +134,10 @@ export class StoredPages {
     // Even a new page may have a record: the absent one, if a write that created it was rolled back on this replica.
     view.assume(this.#entries.find(memtable, this.#key, id, number), Math.max(storedBytes, 0));
     if (draft === undefined) {
-      const ref = engine.stage(key, view, ABSENT.length, false);
-      copyBytes(ABSENT, 0, ABSENT.length, memtable.bytesOf(ref), memtable.recordAt(ref));
+      const ref = engine.stage(key, view, ABSENT_RECORD.length, false);
+      copyBytes(ABSENT_RECORD, 0, ABSENT_RECORD.length, memtable.bytesOf(ref), memtable.recordAt(ref));
       this.freedCount += 1;
-      return this.#publish(ref, key, REMOVES_VALUE);
+      return this.#publish(ref, key, KEY_COUNT_DECREMENT);
     }
     const version = this.#version;
     version.stamp = stamp;
@@ -144,11 +145,11 @@ export class StoredPages {
     const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
-    const ref = engine.stage(key, view, blindRecordBytes(1, version), true);
+    const ref = engine.stage(key, view, blindWriteRecordBytes(1, version), true);
     const words = memtable.wordsOf(ref);
-    const valueAt = writeFirstRecord(words, memtable.recordAt(ref), version);
-    copyWords(content.words, content.start, content.end, words, valueAt);
-    this.#publish(ref, key, storedBytes < 0 ? ADDS_VALUE : SAME_VALUES);
+    const valueAt = writeInitialRecord(words, memtable.recordAt(ref), version);
+    copyViewBytes(content.words, content.start, content.end, words, valueAt);
+    this.#publish(ref, key, storedBytes < 0 ? KEY_COUNT_INCREMENT : KEY_COUNT_UNCHANGED);
   }
 
   /** Syncs the pages that have been stored so far. Only a planted bug does this. */
@@ -158,7 +159,7 @@ export class StoredPages {
 
   #publish(ref: number, key: EngineKey, change: number): void {
     const engine = this.#engine;
-    if (this.#running.isOn) this.#running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
+    if (this.#running.isActive) this.#running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     engine.publish(ref, key, this.#view, change);
   }
 }

@@ -1,32 +1,32 @@
 /**
  * Tracks the user of each connection: handles logins, applies user changes to open connections, and records failures.
  *
- * 1. `Session.isChecked` is false if and only if the user has all permissions. Commands test only this flag to skip
+ * 1. `Session.needsAclCheck` is false if and only if the user has all permissions. Commands test only this flag to skip
  *    checks.
  * 2. A connection keeps its user until it logs in again or is reset. The connection is closed if the user is
  *    deleted, or loses a channel to which the connection is subscribed.
- * 3. An unauthenticated connection is closed after `LOGIN_MS`.
+ * 3. An unauthenticated connection is closed after `LOGIN_TIMEOUT_MS`.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Account } from '@torc/commands/acl/rights';
 import { DEFAULT_USER } from '@torc/commands/acl/user';
 import type { Session } from '@torc/commands/session';
 import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
-import { shown } from '../../acl/acl-file.ts';
+import { escapeByteString } from '../../acl/acl-file.ts';
 import { AclLog, type DenialReason } from '../../acl/acl-log.ts';
 import { LoginDelays } from '../../acl/login-delays.ts';
 import type { Users } from '../../acl/users.ts';
-import { clientLine, type Clients } from './clients.ts';
+import { clientListLine, type ClientRegistry } from './client-info.ts';
 
 /** Limits on time and input before a connection authenticates. Published in `docs/reference/limits.md`. */
-const LOGIN_MS = 10_000;
+const LOGIN_TIMEOUT_MS = 10_000;
 export const MAX_BYTES_BEFORE_LOGIN: number = 16 * 1024;
 
 /** Logged in place of an unknown user name, because people sometimes type their password as the name. */
 const UNKNOWN_USER = '(unknown)';
 
 /** Audit events for the node's log. Names are escaped, and no field contains a password or a key. */
-export interface Audit {
+export interface AuditLog {
   denied(fields: { user: string; client: string; reason: DenialReason; command: string }): void;
   changed(fields: { user: string; client: string; command: string; users: string }): void;
 }
@@ -37,9 +37,9 @@ export class ClientAccess {
   /** Called with the client's IP address after each successful AUTH or HELLO AUTH. */
   onAuthenticated: (address: string) => void = () => {};
   /** The open client connections. The server sets this after construction. */
-  clients: Clients = { client: () => undefined, kill: () => {} };
+  clients: ClientRegistry = { client: () => undefined, kill: () => {} };
   readonly #clock: Clock;
-  readonly #audit: Audit | undefined;
+  readonly #audit: AuditLog | undefined;
   readonly #delays = new LoginDelays();
   readonly #sessions = new Set<Session>();
   readonly #deadlines = new Map<Session, Timer>();
@@ -49,23 +49,23 @@ export class ClientAccess {
    */
   readonly #changing = new Set<Session>();
 
-  constructor(users: Users, clock: Clock, audit?: Audit) {
+  constructor(users: Users, clock: Clock, audit?: AuditLog) {
     this.users = users;
     this.#clock = clock;
     this.#audit = audit;
     users.watch(() => {
-      for (const session of this.#sessions) this.#review(session);
+      for (const session of this.#sessions) this.#recheck(session);
     });
   }
 
   /** Initializes a new or RESET connection: as `default` if that user needs no password, otherwise unauthenticated. */
   begin(session: Session): void {
     this.#sessions.add(session);
-    this.#become(session, this.#openDefault());
+    this.#setAccount(session, this.#passwordlessDefault());
     if (session.account !== undefined || this.#deadlines.has(session)) return;
     this.#deadlines.set(
       session,
-      this.#clock.setTimer(LOGIN_MS, () => this.clients.kill(session.id)),
+      this.#clock.setTimer(LOGIN_TIMEOUT_MS, () => this.clients.kill(session.id)),
     );
   }
 
@@ -81,7 +81,7 @@ export class ClientAccess {
   logIn(session: Session, name: string, password: Uint8Array): boolean {
     const account = this.users.authenticate(name, password);
     if (account === undefined) return false;
-    this.#become(session, account);
+    this.#setAccount(session, account);
     this.onAuthenticated(ipOf(session.address()));
     return true;
   }
@@ -90,10 +90,10 @@ export class ClientAccess {
    * Checks a password, and returns `undefined` if it is correct. Otherwise records the failed login, and returns a
    * promise that resolves after the delay imposed on failed logins. The error reply may be sent then.
    */
-  delayOf(session: Session, name: string, password: Uint8Array): Promise<void> | undefined {
+  failedLoginDelay(session: Session, name: string, password: Uint8Array): Promise<void> | undefined {
     if (this.users.authenticate(name, password) !== undefined) return undefined;
     this.#record(session, this.users.find(name)?.name ?? UNKNOWN_USER, 'auth', 'AUTH', 'auth');
-    const delayMs = this.#delays.failed(ipOf(session.address()), this.#clock.monotonicMs());
+    const delayMs = this.#delays.recordFailure(ipOf(session.address()), this.#clock.monotonicMs());
     return new Promise((resolve) => void this.#clock.setTimer(delayMs, resolve));
   }
 
@@ -106,11 +106,11 @@ export class ClientAccess {
    * with the names of the affected users. Returns their number.
    */
   async change(session: Session, command: string, change: () => Promise<readonly string[]>): Promise<number> {
-    const by = { user: shown(userNameOf(session)), client: session.address(), command };
+    const by = { user: escapeByteString(userNameOf(session)), client: session.address(), command };
     this.#changing.add(session);
     try {
       const names = await change();
-      if (names.length > 0) this.#audit?.changed({ ...by, users: namesText(names) });
+      if (names.length > 0) this.#audit?.changed({ ...by, users: userNamesText(names) });
       return names.length;
     } finally {
       this.#changing.delete(session);
@@ -125,31 +125,31 @@ export class ClientAccess {
   #record(session: Session, username: string, reason: DenialReason, object: string, command: string): void {
     const facts = this.clients.client(session.id);
     const context = session.isScript ? 'lua' : session.transaction?.isOpen === true ? 'multi' : 'toplevel';
-    const clientInfo = facts === undefined ? '' : clientLine(facts);
+    const clientInfo = facts === undefined ? '' : clientListLine(facts);
     this.log.add({ reason, context, object, username, clientInfo }, this.#clock.monotonicMs());
-    this.#audit?.denied({ user: shown(username), client: facts?.address ?? '', reason, command });
+    this.#audit?.denied({ user: escapeByteString(username), client: facts?.address ?? '', reason, command });
   }
 
-  #review(session: Session): void {
+  #recheck(session: Session): void {
     const { account } = session;
-    if (account === undefined) return this.#become(session, this.#openDefault());
+    if (account === undefined) return this.#setAccount(session, this.#passwordlessDefault());
     if (this.users.find(account.name) === account) {
-      this.#become(session, account);
+      this.#setAccount(session, account);
       if (!mayKeepSubscriptions(session, account)) this.clients.kill(session.id);
       return;
     }
-    this.#become(session, undefined);
+    this.#setAccount(session, undefined);
     if (!this.#changing.has(session)) this.clients.kill(session.id);
   }
 
-  #openDefault(): Account | undefined {
+  #passwordlessDefault(): Account | undefined {
     const { isOn, isNopass } = this.users.default.user;
     return isOn && isNopass ? this.users.default : undefined;
   }
 
-  #become(session: Session, account: Account | undefined): void {
+  #setAccount(session: Session, account: Account | undefined): void {
     session.account = account;
-    session.isChecked = account?.rights.isUnlimited !== true;
+    session.needsAclCheck = account?.rights.isUnlimited !== true;
     if (account !== undefined) this.#cancelDeadline(session);
   }
 
@@ -172,8 +172,8 @@ function userNameOf({ account }: Session): string {
 }
 
 /** Formats the first few names for a log line. */
-export function namesText(names: readonly string[]): string {
-  const first = names.slice(0, 16).map(shown).join(' ');
+export function userNamesText(names: readonly string[]): string {
+  const first = names.slice(0, 16).map(escapeByteString).join(' ');
   return names.length > 16 ? `${first} and ${names.length - 16} more` : first;
 }
 

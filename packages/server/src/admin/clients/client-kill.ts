@@ -1,9 +1,9 @@
 /** CLIENT KILL, with an address or with filters that must all match. */
 import { argText, SYNTAX_ERROR } from '@torc/commands/args';
 import type { AdminCall, AdminSubcommand } from '../server-info.ts';
-import { type ClientFacts, clientType, typeOf } from './clients.ts';
+import { type ClientInfo, parseClientType, clientTypeOf } from './client-info.ts';
 
-type Filter = (client: ClientFacts) => boolean;
+type Filter = (client: ClientInfo) => boolean;
 
 export const clientKill: AdminSubcommand = {
   arity: -3,
@@ -29,7 +29,7 @@ export const clientKill: AdminSubcommand = {
 };
 
 /** Closes a client's connection. If the client is the one that sent CLIENT KILL, it receives the reply first. */
-function kill(call: AdminCall, client: ClientFacts): void {
+function kill(call: AdminCall, client: ClientInfo): void {
   if (client.session === call.session) call.session.closing = true;
   else call.server.kill(client.session.id);
 }
@@ -62,9 +62,9 @@ function parseFilter(call: AdminCall, at: number): Filter | string {
     return (client) => client.session.id === id;
   }
   if (call.isWord(at, 'type')) {
-    const type = clientType(call, at + 1);
+    const type = parseClientType(call, at + 1);
     if (type === undefined) return `ERR Unknown client type '${text}'`;
-    return ({ session }) => typeOf(session) === type;
+    return ({ session }) => clientTypeOf(session) === type;
   }
   if (call.isWord(at, 'addr')) return ({ address }) => address === text;
   if (call.isWord(at, 'laddr')) return ({ localAddress }) => localAddress === text;

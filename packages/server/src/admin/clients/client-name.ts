@@ -6,4 +6,4 @@ export function isClientName(name: string): boolean {
   return name.length <= MAX_NAME_BYTES && /^[!-~]*$/.test(name) && !name.includes('\\x');
 }
 
-export const BAD_NAME = 'ERR Client names cannot contain spaces, newlines or special characters.';
+export const INVALID_NAME_ERROR = 'ERR Client names cannot contain spaces, newlines or special characters.';

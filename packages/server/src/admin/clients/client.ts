@@ -4,8 +4,8 @@ import { badSubcommand } from '@torc/commands/errors';
 import { clampToSafe, type Int64 } from '@torc/commands/values/int64';
 import type { AdminCall, AdminContainer, AdminSubcommand } from '../server-info.ts';
 import { clientKill } from './client-kill.ts';
-import { BAD_NAME, isClientName, MAX_NAME_BYTES } from './client-name.ts';
-import { clientLine, clientType, typeOf } from './clients.ts';
+import { INVALID_NAME_ERROR, isClientName, MAX_NAME_BYTES } from './client-name.ts';
+import { clientListLine, parseClientType, clientTypeOf } from './client-info.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
@@ -39,7 +39,7 @@ export const client: AdminContainer = {
       summary: 'Describes the connection.',
       run(call): void {
         const facts = call.server.client(call.session.id);
-        call.reply.verbatim(facts === undefined ? '' : `${clientLine(facts)}\n`);
+        call.reply.verbatim(facts === undefined ? '' : `${clientListLine(facts)}\n`);
       },
     },
     kill: clientKill,
@@ -53,9 +53,9 @@ export const client: AdminContainer = {
         const { args, server, reply } = call;
         let chosen = server.clients();
         if (args.count === 4 && call.isWord(2, 'type')) {
-          const type = clientType(call, 3);
+          const type = parseClientType(call, 3);
           if (type === undefined) return reply.error(`ERR Unknown client type '${call.text(3)}'`);
-          chosen = chosen.filter(({ session }) => typeOf(session) === type);
+          chosen = chosen.filter(({ session }) => clientTypeOf(session) === type);
         } else if (args.count > 3 && call.isWord(2, 'id')) {
           const ids = new Set<Int64>();
           for (let at = 3; at < args.count; at += 1) {
@@ -65,7 +65,7 @@ export const client: AdminContainer = {
           }
           chosen = chosen.filter((client) => ids.has(client.session.id));
         } else if (args.count !== 2) return reply.error(SYNTAX_ERROR);
-        reply.verbatim(chosen.map((facts) => `${clientLine(facts)}\n`).join(''));
+        reply.verbatim(chosen.map((facts) => `${clientListLine(facts)}\n`).join(''));
       },
     },
     'no-evict': connectionSwitch(
@@ -141,7 +141,7 @@ export const client: AdminContainer = {
       syntax: 'connection-name',
       run(call): void {
         const name = call.text(2, MAX_NAME_BYTES + 1);
-        if (!isClientName(name)) return call.reply.error(BAD_NAME);
+        if (!isClientName(name)) return call.reply.error(INVALID_NAME_ERROR);
         call.session.name = name;
         call.reply.ok();
       },

@@ -4,7 +4,7 @@ import { argText, SYNTAX_ERROR } from '@torc/commands/args';
 import { REDIS_VERSION } from '@torc/commands/scripting/lua/redis-library';
 import type { AdminCall, AdminRow } from '../server-info.ts';
 import { serverMode } from '../server-mode.ts';
-import { BAD_NAME, isClientName, MAX_NAME_BYTES } from './client-name.ts';
+import { INVALID_NAME_ERROR, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const NOT_AUTHENTICATED =
@@ -14,7 +14,7 @@ const NO_PASSWORD_SET =
 
 type Login = readonly [name: string, password: Uint8Array];
 
-interface Greeting {
+interface HelloOptions {
   protocol: 2 | 3;
   name: string;
   login: Login | undefined;
@@ -30,7 +30,7 @@ const hello: AdminRow = {
   syntax: '[protover:integer [AUTH username password] [SETNAME clientname]]',
   isSecret: (_args, arg) => arg >= 2,
   mayQueue: (call) => hasNoUsers(call) || helloLogin(call) === undefined,
-  begin: (call) => delayOf(call, helloLogin(call)),
+  begin: (call) => failedLoginDelay(call, helloLogin(call)),
   run(call): void {
     const { server, reply } = call;
     const asked = parseHello(call);
@@ -45,10 +45,10 @@ const hello: AdminRow = {
 };
 
 /** Returns the options, or an error reply as a string. */
-function parseHello(call: AdminCall): Greeting | string {
+function parseHello(call: AdminCall): HelloOptions | string {
   const { args, reply } = call;
   const { name } = call.session;
-  const asked: Greeting = { protocol: reply.protocol, name, login: undefined };
+  const asked: HelloOptions = { protocol: reply.protocol, name, login: undefined };
   if (args.count > 1) {
     const protocol = call.int64(1);
     if (protocol === undefined) return 'ERR Protocol version is not an integer or out of range';
@@ -62,7 +62,7 @@ function parseHello(call: AdminCall): Greeting | string {
       at += 2;
     } else if (call.isWord(at, 'setname') && left >= 1) {
       asked.name = call.text(at + 1, MAX_NAME_BYTES + 1);
-      if (!isClientName(asked.name)) return BAD_NAME;
+      if (!isClientName(asked.name)) return INVALID_NAME_ERROR;
       at += 1;
     } else {
       return `ERR Syntax error in HELLO option '${call.text(at)}'`;
@@ -103,7 +103,7 @@ const auth: AdminRow = {
   mayQueue: hasNoUsers,
   begin(call) {
     const login = parseAuth(call);
-    return typeof login === 'string' ? undefined : delayOf(call, login);
+    return typeof login === 'string' ? undefined : failedLoginDelay(call, login);
   },
   run(call): void {
     const { server, reply } = call;
@@ -122,8 +122,8 @@ function parseAuth(call: AdminCall): Login | string {
   return server.access.users.default.user.isNopass ? NO_PASSWORD_SET : [DEFAULT_USER, call.copy(1)];
 }
 
-function delayOf(call: AdminCall, login: Login | undefined): Promise<void> | undefined {
-  return login && call.server.access.delayOf(call.session, ...login);
+function failedLoginDelay(call: AdminCall, login: Login | undefined): Promise<void> | undefined {
+  return login && call.server.access.failedLoginDelay(call.session, ...login);
 }
 
 /**
@@ -152,7 +152,7 @@ const reset: AdminRow = {
     session.name = '';
     session.noEvict = false;
     session.noTouch = false;
-    session.readsCopies = false;
+    session.readsFromReplica = false;
     session.replies = 'on';
     reply.protocol = 2;
     reply.status('RESET');

@@ -3,13 +3,13 @@
  * `led-slots.ts` chooses the masters.
  */
 import { isIP } from 'node:net';
-import type { Render } from '@torc/commands/render';
+import type { ReplyRenderer } from '@torc/commands/render';
 import { servedSlots, slotsOf } from '@torc/commands/routing/slot-map';
 import type { Session } from '@torc/commands/session';
 import type { SlotRange } from '@torc/node/admin/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { redisNodeId, type RingHost } from '../ring-host.ts';
-import { isNodeRedis } from './client-view.ts';
+import { isNodeRedis } from './client-addresses.ts';
 
 const SLOTS = 16384;
 
@@ -20,17 +20,17 @@ const SLOTS = 16384;
  * others. With `useReplicas`, node-redis 6 and later reconnects whenever it sees a node in a different role, so it
  * would never finish connecting.
  */
-export function slotsReply(host: RingHost, db: number, session: Session): Render {
+export function slotsReply(host: RingHost, db: number, session: Session): ReplyRenderer {
   const live = slotsOf(host, db).map((range) => ({
     ...range,
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
   }));
   const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
-  const mostNodes = isNodeRedis(session) ? 1 : Infinity;
+  const maxNodes = isNodeRedis(session) ? 1 : Infinity;
   return (reply) => {
     reply.array(ranges.length);
     for (const { from, to, replicas } of ranges) {
-      reply.value([from, to, ...replicas.slice(0, mostNodes).map((actor) => [...addressOf(host, actor), []])]);
+      reply.value([from, to, ...replicas.slice(0, maxNodes).map((actor) => [...addressOf(host, actor), []])]);
     }
   };
 }
@@ -51,7 +51,7 @@ function withMastersFirst(ranges: readonly SlotRange[]): readonly SlotRange[] {
 /**
  * Builds the reply of CLUSTER SHARDS. Slots that have the same replicas in the same order are reported as one shard.
  */
-export function shardsReply(host: RingHost, db: number): Render {
+export function shardsReply(host: RingHost, db: number): ReplyRenderer {
   const byReplicas = new Map<string, SlotRange[]>();
   for (const range of slotsOf(host, db)) {
     const key = range.replicas.join();
@@ -61,7 +61,7 @@ export function shardsReply(host: RingHost, db: number): Render {
     reply.array(byReplicas.size);
     for (const shard of byReplicas.values()) {
       const nodes = (shard[0]?.replicas ?? []).map((actor, at) =>
-        shardNode(
+        shardNodeReply(
           addressOf(host, actor),
           at === 0 ? 'master' : 'replica',
           host.ring.isDown(actor) ? 'fail' : 'online',
@@ -82,7 +82,7 @@ function addressOf(host: RingHost, actor: number): Address {
 }
 
 /** As in Redis, `tls-port` and `hostname` are present only for a node that has them. */
-export function shardNode([ip, port, id]: Address, role: string, health: string, tlsPort?: number): ReplyValue {
+export function shardNodeReply([ip, port, id]: Address, role: string, health: string, tlsPort?: number): ReplyValue {
   const tls = tlsPort === undefined ? {} : { 'tls-port': tlsPort };
   const name = ip === '' || isIP(ip) !== 0 ? {} : { hostname: ip };
   return { id, port, ...tls, ip, endpoint: ip, ...name, role, 'replication-offset': 0, health };
@@ -92,7 +92,7 @@ export function shardNode([ip, port, id]: Address, role: string, health: string,
  * The reply of CLUSTER NODES. A node is the master of the slots for which it is the first replica. A node without such
  * slots is shown as a replica of the master with which it shares the most slots.
  */
-export function nodesText(host: RingHost, db: number): string {
+export function clusterNodesText(host: RingHost, db: number): string {
   const { ring } = host;
   const ranges = slotsOf(host, db);
   const lines = ring.members.map(({ actor, id }) => {
@@ -125,7 +125,7 @@ function masterOf(ranges: readonly SlotRange[], actor: number): number | undefin
 }
 
 /** The cluster fields of CLUSTER INFO and INFO. */
-export function clusterFields(host: RingHost, db: number): Readonly<Record<string, string | number>> {
+export function clusterInfoFields(host: RingHost, db: number): Readonly<Record<string, string | number>> {
   const { ring } = host;
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
   const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
@@ -150,8 +150,8 @@ export function clusterFields(host: RingHost, db: number): Readonly<Record<strin
   };
 }
 
-export function infoText(host: RingHost, db: number): string {
-  return Object.entries(clusterFields(host, db))
+export function clusterInfoText(host: RingHost, db: number): string {
+  return Object.entries(clusterInfoFields(host, db))
     .map(([name, value]) => `${name}:${value}\r\n`)
     .join('');
 }

@@ -1,10 +1,10 @@
 /** CLUSTER: describes key placement in Redis Cluster terms. A standalone node owns all slots. */
-import { positionOf, slotOf } from '@torc/base/position';
-import { answerError } from '@torc/commands/render';
+import { ringPositionOf, slotOf } from '@torc/base/position';
+import { renderError } from '@torc/commands/render';
 import { redisNodeId } from '../ring-host.ts';
 import type { AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
-import { loneAddressFor, loneTlsPort, ringFor } from './client-view.ts';
-import { infoText, nodesText, shardNode, shardsReply, slotsReply } from './cluster-view.ts';
+import { standaloneAddressFor, standaloneTlsPort, ringHostForClient } from './client-addresses.ts';
+import { clusterInfoText, clusterNodesText, shardNodeReply, shardsReply, slotsReply } from './cluster-view.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
 
 const DISABLED = 'ERR This instance has cluster support disabled';
@@ -14,11 +14,11 @@ const slots: AdminSubcommand = {
   summary: 'Returns the ranges of slots with their nodes.',
   complexity: 'O(N)',
   run(call): void {
-    const { host, port } = loneAddressFor(call);
+    const { host, port } = standaloneAddressFor(call);
     call.reply.value([[0, 16383, [host, port, call.server.runId, {}]]]);
   },
   onRing(call, _ring, host) {
-    return Promise.resolve(slotsReply(ringFor(call, host), call.db, call.session));
+    return Promise.resolve(slotsReply(ringHostForClient(call, host), call.db, call.session));
   },
 };
 
@@ -42,7 +42,7 @@ export const cluster: AdminContainer = {
         call.reply.error(DISABLED);
       },
       onRing(call, _ring, host) {
-        const lines = infoText(host, call.db);
+        const lines = clusterInfoText(host, call.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -52,7 +52,7 @@ export const cluster: AdminContainer = {
       syntax: 'key',
       run(call): void {
         const { args, reply } = call;
-        reply.integer(slotOf(positionOf(args.bytes, args.starts[2] as number, args.ends[2] as number)));
+        reply.integer(slotOf(ringPositionOf(args.bytes, args.starts[2] as number, args.ends[2] as number)));
       },
     },
     myid: {
@@ -70,12 +70,12 @@ export const cluster: AdminContainer = {
       summary: 'Lists the nodes, one per line.',
       complexity: 'O(N)',
       run(call): void {
-        const { host, port } = loneAddressFor(call);
+        const { host, port } = standaloneAddressFor(call);
         const { runId } = call.server;
         call.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
       },
       onRing(call, _ring, host) {
-        const lines = nodesText(ringFor(call, host), call.db);
+        const lines = clusterNodesText(ringHostForClient(call, host), call.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -85,12 +85,17 @@ export const cluster: AdminContainer = {
       summary: 'Returns the shards with their slots and nodes.',
       complexity: 'O(N)',
       run(call): void {
-        const { host, port } = loneAddressFor(call);
-        const node = shardNode([host, port, call.server.runId], 'master', 'online', loneTlsPort(call.server));
+        const { host, port } = standaloneAddressFor(call);
+        const node = shardNodeReply(
+          [host, port, call.server.runId],
+          'master',
+          'online',
+          standaloneTlsPort(call.server),
+        );
         call.reply.value([{ slots: [0, 16383], nodes: [node] }]);
       },
       onRing(call, _ring, host) {
-        return Promise.resolve(shardsReply(ringFor(call, host), call.db));
+        return Promise.resolve(shardsReply(ringHostForClient(call, host), call.db));
       },
     },
     slots,
@@ -114,7 +119,7 @@ function unlessDisabled(subcommands: Record<string, AdminSubcommand>): Record<st
     ...(begin && { begin: (call) => (call.server.clusterEnabled ? begin(call) : undefined) }),
     ...(onRing && {
       onRing: (call, ...rest) =>
-        call.server.clusterEnabled ? onRing(call, ...rest) : Promise.resolve(answerError(DISABLED)),
+        call.server.clusterEnabled ? onRing(call, ...rest) : Promise.resolve(renderError(DISABLED)),
     }),
   });
   return Object.fromEntries(Object.entries(subcommands).map(([name, one]) => [name, guarded(one)]));

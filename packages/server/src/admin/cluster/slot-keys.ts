@@ -5,8 +5,8 @@
 import { SLOT_COUNT } from '@torc/base/position';
 import { NOT_AN_INTEGER } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
-import { deferred, eachKey } from '@torc/commands/keys/walk';
-import { answerError, type Render } from '@torc/commands/render';
+import { asyncCommand, eachKey } from '@torc/commands/keys/walk';
+import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import { POSITIONS_PER_SLOT } from '@torc/commands/routing/slot-map';
 import type { Subcommand } from '@torc/commands/table/row';
 import { clampToSafe, type Int64 } from '@torc/commands/values/int64';
@@ -16,7 +16,7 @@ export const clusterCountkeysinslot: Subcommand = {
   summary: 'Counts the keys of a slot.',
   syntax: 'slot:integer',
   databases: (_args, db) => [db],
-  ...deferred((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
+  ...asyncCommand((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
 
 export const clusterGetkeysinslot: Subcommand = {
@@ -25,7 +25,7 @@ export const clusterGetkeysinslot: Subcommand = {
   complexity: 'O(log(N))',
   syntax: 'slot:integer count:integer',
   databases: (_args, db) => [db],
-  ...deferred((call) => keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys)),
+  ...asyncCommand((call) => keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys)),
 };
 
 /** Limits on the number and total size of the keys collected for one reply. */
@@ -35,15 +35,15 @@ const MAX_BYTES: number = 64 * 1024 * 1024;
 /** Collects a limited number of keys of the slot in argument 2. */
 async function keysOfSlot(
   call: Call,
-  most: Int64 | undefined,
+  maxKeys: Int64 | undefined,
   outOfRange: string,
   replyOf: (keys: Uint8Array[]) => ReplyValue,
-): Promise<Render> {
+): Promise<ReplyRenderer> {
   const slot = call.int64(2);
-  if (slot === undefined || most === undefined) return answerError(NOT_AN_INTEGER);
-  if (slot < 0 || slot >= SLOT_COUNT || most < 0) return answerError(outOfRange);
+  if (slot === undefined || maxKeys === undefined) return renderError(NOT_AN_INTEGER);
+  if (slot < 0 || slot >= SLOT_COUNT || maxKeys < 0) return renderError(outOfRange);
   const from = clampToSafe(slot) * POSITIONS_PER_SLOT;
-  const wanted = Math.min(MAX_KEYS, clampToSafe(most));
+  const wanted = Math.min(MAX_KEYS, clampToSafe(maxKeys));
   const found: Uint8Array[] = [];
   let foundBytes = 0;
   const failed = await eachKey(call, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {

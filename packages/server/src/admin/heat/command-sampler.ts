@@ -5,40 +5,40 @@
  * The gaps between samples are random, so that a periodic access pattern cannot hide a key. They grow with the load, to
  * keep the rate at about 1,000 samples per second.
  */
-import { randomFrom } from '@torc/base/draws/random';
+import { seededRandom } from '@torc/base/distributions/random';
 import type { Clock } from '@torc/base/ports/clock';
 import type { CommandArgs } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import type { Command } from '@torc/commands/command';
 import { HeatMeter } from '@torc/node/balancing/heat-meter';
-import type { KeyTracking } from './key-tracking.ts';
+import type { HotKeyTracker } from './hot-key-tracker.ts';
 import { sampledKeys } from './sampled-keys.ts';
 
-const MEAN_GAP = { least: 4, most: 512 };
-const SAMPLES_A_SECOND = 1000;
+const MEAN_GAP = { min: 4, max: 512 };
+const SAMPLES_PER_SECOND = 1000;
 const MAX_UNCOMMITTED = 1024;
 
 /**
  * How often the sampling rate is adjusted to the load: after `samples` samples or `ms` milliseconds, whichever comes
  * first.
  */
-const TUNE = { samples: 64, ms: 1000 };
+const TUNING_INTERVAL = { samples: 64, ms: 1000 };
 
 /**
  * Completes the measurement of a sampled command once its reply is ready. `batch` is the write batch that must commit
  * before the reply can be sent.
  */
-export type SampleEnd = (tookUs: number, replyBytes: number, batch: number) => void;
+export type FinishSample = (tookUs: number, replyBytes: number, batch: number) => void;
 
 export class CommandSampler {
   readonly meter: HeatMeter;
   /** The current or most recent HOTKEYS session, until it is reset. */
-  tracking: KeyTracking | undefined;
-  /** The number of commands to count before the sampler is called again (`take`). */
+  tracking: HotKeyTracker | undefined;
+  /** The number of commands to count before the sampler is called again (`sample`). */
   gap = 1;
   readonly clock: Clock;
-  readonly #random = randomFrom(1);
-  #meanGap: number = MEAN_GAP.least;
+  readonly #random = seededRandom(1);
+  #meanGap: number = MEAN_GAP.min;
   /**
    * The number of commands that the next sample represents, which is the length of the current interval between two
    * samples. `#left` is the number of commands that remain in that interval.
@@ -48,7 +48,7 @@ export class CommandSampler {
   #sampledMs: number;
   #tuned: { commands: number; samples: number; readonly sinceMs: number };
   /** Sampled commands whose replies are waiting for a write batch to commit. */
-  #uncommitted: { readonly batch: number; readonly askedMs: number }[] = [];
+  #uncommitted: { readonly batch: number; readonly receivedMs: number }[] = [];
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -57,7 +57,7 @@ export class CommandSampler {
     this.meter = new HeatMeter(this.#sampledMs);
   }
 
-  take(command: Command, call: Call): SampleEnd {
+  sample(command: Command, call: Call): FinishSample {
     const tracking = this.tracking?.isActive === true ? this.tracking : undefined;
     const nowMs = this.clock.monotonicMs();
     const { keys, stride } = sampledKeys(command, call, this.#random());
@@ -66,7 +66,7 @@ export class CommandSampler {
     this.gap = tracking === undefined ? this.#left : 1;
     const isHeat = weight > 0 && keys.length > 0;
     if (isHeat) this.meter.add(keys, weight, weight * stride, nowMs);
-    const askedMs = call.session.lastInputMs;
+    const receivedMs = call.session.lastInputMs;
     const inputBytes = tracking === undefined ? 0 : wireBytes(call.args);
     return (tookUs, replyBytes, batch) => {
       // When EXEC runs on this node, the commands of the transaction are sampled individually, and EXEC itself has no
@@ -74,21 +74,21 @@ export class CommandSampler {
       const bytes = inputBytes + (command.runsQueue === true && keys.length === 0 ? 0 : replyBytes);
       tracking?.add(keys, tookUs, bytes, this.#random());
       if (!isHeat) return;
-      if (batch <= call.node.agreedBatch) this.#answered(askedMs);
-      else if (this.#uncommitted.length < MAX_UNCOMMITTED) this.#uncommitted.push({ batch, askedMs });
+      if (batch <= call.node.agreedBatch) this.#recordLatency(receivedMs);
+      else if (this.#uncommitted.length < MAX_UNCOMMITTED) this.#uncommitted.push({ batch, receivedMs });
     };
   }
 
   /** Records the latency of samples whose replies were waiting for batches up to this one. */
   committed(batch: number): void {
     if (this.#uncommitted.length === 0) return;
-    for (const sample of this.#uncommitted) if (sample.batch <= batch) this.#answered(sample.askedMs);
+    for (const sample of this.#uncommitted) if (sample.batch <= batch) this.#recordLatency(sample.receivedMs);
     this.#uncommitted = this.#uncommitted.filter((sample) => sample.batch > batch);
   }
 
-  #answered(askedMs: number): void {
+  #recordLatency(receivedMs: number): void {
     const nowMs = this.clock.monotonicMs();
-    this.meter.waited(nowMs - askedMs, nowMs);
+    this.meter.addLatency(nowMs - receivedMs, nowMs);
   }
 
   /**
@@ -99,14 +99,15 @@ export class CommandSampler {
     // The weight is the number of commands that this sample represents. It was chosen at the previous sample. If that
     // was long ago, the load has dropped since then and the weight is too high. Cap it, so that this command's key does
     // not wrongly appear hot.
-    const weight = nowMs - this.#sampledMs > TUNE.ms ? Math.min(this.#weight, 2 * MEAN_GAP.least) : this.#weight;
+    const weight =
+      nowMs - this.#sampledMs > TUNING_INTERVAL.ms ? Math.min(this.#weight, 2 * MEAN_GAP.min) : this.#weight;
     this.#sampledMs = nowMs;
     const tuned = this.#tuned;
     tuned.commands += weight;
     tuned.samples += 1;
-    if (tuned.samples >= TUNE.samples || nowMs - tuned.sinceMs >= TUNE.ms) {
+    if (tuned.samples >= TUNING_INTERVAL.samples || nowMs - tuned.sinceMs >= TUNING_INTERVAL.ms) {
       const perSecond = (1000 * tuned.commands) / Math.max(1, nowMs - tuned.sinceMs);
-      this.#meanGap = Math.min(Math.max(perSecond / SAMPLES_A_SECOND, MEAN_GAP.least), MEAN_GAP.most);
+      this.#meanGap = Math.min(Math.max(perSecond / SAMPLES_PER_SECOND, MEAN_GAP.min), MEAN_GAP.max);
       this.#tuned = { commands: 0, samples: 0, sinceMs: nowMs };
     }
     this.#weight = 1 + Math.floor(this.#random() * (2 * this.#meanGap - 1));

@@ -2,18 +2,18 @@
 import { SLOT_COUNT } from '@torc/base/position';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { AdminCall, AdminContainer } from '../server-info.ts';
-import { KeyTracking, type TrackingOptions } from './key-tracking.ts';
+import { HotKeyTracker, type TrackingOptions } from './hot-key-tracker.ts';
 
 /** The numeric options of HOTKEYS START and their limits, which are published in `docs/reference/limits.md`. */
 const NUMBERS = [
-  { word: 'count', option: 'count', least: 1, most: 64 },
-  { word: 'duration', option: 'durationSeconds', least: 0, most: 1_000_000 },
-  { word: 'sample', option: 'sampleRatio', least: 1, most: 2 ** 31 - 1 },
+  { word: 'count', option: 'count', min: 1, max: 64 },
+  { word: 'duration', option: 'durationSeconds', min: 0, max: 1_000_000 },
+  { word: 'sample', option: 'sampleRatio', min: 1, max: 2 ** 31 - 1 },
 ] as const;
 
 const DEFAULTS = { count: 10, durationSeconds: 0, sampleRatio: 1, slots: undefined };
 
-const RUNS = 'ERR hot keys are being tracked: send HOTKEYS STOP first';
+const ALREADY_TRACKING = 'ERR hot keys are being tracked: send HOTKEYS STOP first';
 const METRICS = 'ERR the first option must be METRICS 1 CPU, METRICS 1 NET or METRICS 2 CPU NET';
 
 export const hotkeys: AdminContainer = {
@@ -30,9 +30,9 @@ export const hotkeys: AdminContainer = {
       run(call): void {
         const { server, reply } = call;
         const { sampler } = server.stats;
-        const options = sampler.tracking?.isActive === true ? RUNS : optionsOf(call);
+        const options = sampler.tracking?.isActive === true ? ALREADY_TRACKING : optionsOf(call);
         if (typeof options === 'string') return reply.error(options);
-        sampler.tracking = new KeyTracking(options, sampler.clock, server);
+        sampler.tracking = new HotKeyTracker(options, sampler.clock, server);
         server.stats.sampleNext();
         reply.ok();
       },
@@ -58,7 +58,7 @@ export const hotkeys: AdminContainer = {
     reset: {
       summary: 'Discards the results of a stopped tracking session.',
       run({ server, reply }): void {
-        if (server.stats.sampler.tracking?.isActive === true) return reply.error(RUNS);
+        if (server.stats.sampler.tracking?.isActive === true) return reply.error(ALREADY_TRACKING);
         server.stats.sampler.tracking = undefined;
         reply.ok();
       },
@@ -78,9 +78,9 @@ function optionsOf(call: AdminCall): TrackingOptions | string {
     if (at + 1 === count) return SYNTAX_ERROR;
     const number = NUMBERS.find(({ word }) => call.isWord(at, word));
     if (number !== undefined) {
-      const { word, option, least, most } = number;
+      const { word, option, min, max } = number;
       const value = call.integer(at + 1) ?? -1;
-      if (value < least || value > most) return `ERR ${word.toUpperCase()} must be a number from ${least} to ${most}`;
+      if (value < min || value > max) return `ERR ${word.toUpperCase()} must be a number from ${min} to ${max}`;
       options = { ...options, [option]: value };
       continue;
     }

@@ -1,16 +1,16 @@
 /** Copies the keys of a sampled command, and converts between keys and their names in the hot key sketch. */
-import { positionOf, slotOf } from '@torc/base/position';
+import { ringPositionOf, slotOf } from '@torc/base/position';
 import { argText } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import type { Command } from '@torc/commands/command';
-import { namedLevel, readLevelAt } from '@torc/commands/routing/levels';
+import { explicitLevelOf, readLevelAt } from '@torc/commands/routing/levels';
 import { keyArguments, type QueuedCall, queuedCalls } from '@torc/commands/table/keys';
 import type { SampledKey } from '@torc/node/balancing/heat-meter';
 
 const MAX_KEY_BYTES = 1024;
 const MAX_KEYS = 64;
 
-const COPY_LEVELS: readonly string[] = ['one', 'local_one', '1'];
+const REPLICA_READ_LEVELS: readonly string[] = ['one', 'local_one', '1'];
 
 export interface SampledKeys {
   readonly keys: readonly SampledKey[];
@@ -38,16 +38,16 @@ export function sampledKeys(command: Command, call: Call, draw: number): Sampled
   return { keys, stride };
 }
 
-/** Like `keyNamed`, but returns `undefined` if the session's user may not read the key. */
-export function shownKey(name: string, call: Call): { readonly db: number; readonly key: Buffer } | undefined {
-  const { db, key } = keyNamed(name);
-  if (!call.session.isChecked) return { db, key };
+/** Like `parseSketchKey`, but returns `undefined` if the session's user may not read the key. */
+export function keyIfReadable(name: string, call: Call): { readonly db: number; readonly key: Buffer } | undefined {
+  const { db, key } = parseSketchKey(name);
+  if (!call.session.needsAclCheck) return { db, key };
   if (call.session.account === undefined) return undefined;
   return (call.session.account.rights.readable(db)?.(key, 0, key.length) ?? true) ? { db, key } : undefined;
 }
 
 /** Decodes an entry name of the hot key sketch into its database and key. */
-export function keyNamed(name: string): { readonly db: number; readonly key: Buffer } {
+export function parseSketchKey(name: string): { readonly db: number; readonly key: Buffer } {
   const colon = name.indexOf(':');
   return { db: Number(name.slice(0, colon)), key: Buffer.from(name.slice(colon + 1), 'latin1') };
 }
@@ -58,7 +58,9 @@ function sampledKey({ call, command }: QueuedCall, arg: number): SampledKey {
   // A key that is too long is not tracked by name. Truncating it is not an option, because ACL key permissions could
   // not be checked on a truncated key.
   const name = end - start > MAX_KEY_BYTES ? undefined : `${db}:${argText(args, arg)}`;
-  const position = positionOf(args.bytes, start, end);
-  const readsCopy = COPY_LEVELS.includes(String(namedLevel(call, command) ?? readLevelAt(call, position)));
-  return { db, slot: slotOf(position), name, access: command.writes ? 'write' : readsCopy ? 'copy' : 'read' };
+  const position = ringPositionOf(args.bytes, start, end);
+  const readsLocalReplica = REPLICA_READ_LEVELS.includes(
+    String(explicitLevelOf(call, command) ?? readLevelAt(call, position)),
+  );
+  return { db, slot: slotOf(position), name, access: command.writes ? 'write' : readsLocalReplica ? 'copy' : 'read' };
 }

@@ -6,8 +6,8 @@
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Call, CallObserver } from '@torc/commands/call';
-import type { Caller, Command } from '@torc/commands/command';
-import { CommandSampler, type SampleEnd } from '../heat/command-sampler.ts';
+import type { CallerSnapshot, Command } from '@torc/commands/command';
+import { CommandSampler, type FinishSample } from '../heat/command-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
@@ -55,7 +55,7 @@ export class CommandStats implements CallObserver {
    * Consecutive calls of the same fast command are timed together. This is the number of such calls that have run but
    * whose time has not been recorded yet.
    */
-  #unsettled = 0;
+  #untimedCalls = 0;
   #untilSample = 1;
 
   constructor(clock: Clock, wallMs: () => number) {
@@ -73,7 +73,7 @@ export class CommandStats implements CallObserver {
   }
 
   reset(): void {
-    this.#settle();
+    this.#recordElapsed();
     this.#lastCommand = undefined;
     this.#counts = new Map();
     this.#errors.clear();
@@ -84,7 +84,7 @@ export class CommandStats implements CallObserver {
 
   /** Starts timing the next command. Returns the current monotonic time in ms. */
   mark(): number {
-    if (this.#unsettled > 0) this.#settle();
+    if (this.#untimedCalls > 0) this.#recordElapsed();
     else this.#markMs = this.#nowMs();
     return this.#markMs;
   }
@@ -94,16 +94,16 @@ export class CommandStats implements CallObserver {
    * current measurement and records it.
    */
   pause(): void {
-    if (this.#unsettled > 0) this.#settle();
+    if (this.#untimedCalls > 0) this.#recordElapsed();
   }
 
   ran(command: Command, call: Call): void {
     const { replyBegin: begin } = call;
     const { bytes: reply, end } = call.reply;
     if (command !== this.#lastCommand) {
-      if (this.#unsettled > 0) this.#settle();
+      if (this.#untimedCalls > 0) this.#recordElapsed();
       this.#lastCommand = command;
-      this.#last = this.#of(command);
+      this.#last = this.#countsOf(command);
       this.#isQuick = command.isQuick;
     }
     const counts = this.#last;
@@ -112,11 +112,11 @@ export class CommandStats implements CallObserver {
       counts.failed += 1;
       this.#countError(reply, begin);
     }
-    this.#unsettled += 1;
+    this.#untimedCalls += 1;
     this.#untilSample -= 1;
-    if (this.#unsettled < SHARED_CALLS && this.#untilSample > 0 && this.#mayShare()) return;
-    const tookUs = this.#settle();
-    this.#note(command, tookUs, call);
+    if (this.#untimedCalls < SHARED_CALLS && this.#untilSample > 0 && this.#mayShareTiming()) return;
+    const tookUs = this.#recordElapsed();
+    this.#recordIfSlow(command, tookUs, call);
     if (this.#untilSample > 0) return;
     this.#sample(command, call)(tookUs, end - begin, call.waitBatch);
     // Do not charge the sampling time to the next command.
@@ -125,7 +125,7 @@ export class CommandStats implements CallObserver {
 
   /** Counts a command that a script has called. Its time and its error count as the script's. */
   ranInScript(command: Command, { reply }: Call): void {
-    const counts = this.#of(command);
+    const counts = this.#countsOf(command);
     counts.calls += 1;
     if (reply.bytes[0] === DASH) counts.failed += 1;
   }
@@ -134,7 +134,7 @@ export class CommandStats implements CallObserver {
    * Counts a command that is routed to its partition leader instead of being executed directly. If the command is
    * chosen as a sample for hot key detection, returns a function that must be called when its reply is ready.
    */
-  leaves(command: Command, call: Call): SampleEnd | undefined {
+  countRouted(command: Command, call: Call): FinishSample | undefined {
     this.#untilSample -= 1;
     return this.#untilSample > 0 ? undefined : this.#sample(command, call);
   }
@@ -147,15 +147,15 @@ export class CommandStats implements CallObserver {
     this.#untilSample = 1;
   }
 
-  #sample(command: Command, call: Call): SampleEnd {
-    const end = this.sampler.take(command, call);
+  #sample(command: Command, call: Call): FinishSample {
+    const end = this.sampler.sample(command, call);
     this.#untilSample = this.sampler.gap;
     return end;
   }
 
   /** Records a slow command in the slow log and the latency monitor. */
-  #note(command: Command, tookUs: number, caller: Caller): void {
-    if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !isSilent(command)) {
+  #recordIfSlow(command: Command, tookUs: number, caller: CallerSnapshot): void {
+    if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !skipsSlowLog(command)) {
       const { args, session } = caller;
       this.slowLog.add({
         args: withoutSecrets(command, args),
@@ -179,13 +179,20 @@ export class CommandStats implements CallObserver {
   }
 
   /** Records a forwarded command. `tookUs` is its execution time on the leader. */
-  forwarded(command: Command, tookUs: number, reply: Uint8Array, begin: number, end: number, caller: Caller): void {
+  forwarded(
+    command: Command,
+    tookUs: number,
+    reply: Uint8Array,
+    begin: number,
+    end: number,
+    caller: CallerSnapshot,
+  ): void {
     this.#count(command, tookUs, reply, begin, end);
-    this.#note(command, tookUs, caller);
+    this.#recordIfSlow(command, tookUs, caller);
   }
 
   #count(command: Command, tookUs: number, reply: Uint8Array, begin: number, end: number): void {
-    const counts = this.#of(command);
+    const counts = this.#countsOf(command);
     counts.calls += 1;
     counts.observe(tookUs);
     if (end === begin || reply[begin] !== DASH) return;
@@ -197,7 +204,7 @@ export class CommandStats implements CallObserver {
    * Whether consecutive quick commands may be timed together. False if the slow log or the latency monitor needs the
    * duration of each one.
    */
-  #mayShare(): boolean {
+  #mayShareTiming(): boolean {
     return this.#isQuick && this.slowLog.thresholdUs >= SHARED_FROM_US && this.latency.thresholdMs === 0;
   }
 
@@ -205,32 +212,32 @@ export class CommandStats implements CallObserver {
    * Reads the clock, and records the elapsed time for the command calls that ran since the previous reading. Each call
    * gets an equal share. Returns the elapsed time in µs.
    */
-  #settle(): number {
+  #recordElapsed(): number {
     const nowMs = this.#nowMs();
     const tookUs = Math.max(0, (nowMs - this.#markMs) * 1000);
     this.#markMs = nowMs;
-    const calls = this.#unsettled;
+    const calls = this.#untimedCalls;
     if (calls === 0) return tookUs;
-    this.#unsettled = 0;
+    this.#untimedCalls = 0;
     this.#last.observe(tookUs / calls, calls);
     return tookUs;
   }
 
   /** Records a command that was rejected before it ran. */
   rejected(command: Command | undefined, call: Call): void {
-    if (command !== undefined) this.#of(command).rejected += 1;
+    if (command !== undefined) this.#countsOf(command).rejected += 1;
     this.#countError(call.reply.bytes, call.replyBegin);
   }
 
   /** Records calls that were rejected because they waited too long. */
   overloaded(command: Command, calls: number): void {
     const code = command.runsQueue === true ? 'EXECABORT' : 'OVERLOADED';
-    this.#of(command).rejected += calls;
+    this.#countsOf(command).rejected += calls;
     this.errorReplies += calls;
     this.#errors.set(code, (this.#errors.get(code) ?? 0) + calls);
   }
 
-  #of(command: Command): CommandCounts {
+  #countsOf(command: Command): CommandCounts {
     let counts = this.#counts.get(command);
     if (counts === undefined) {
       counts = new CommandCounts();
@@ -255,6 +262,6 @@ export class CommandStats implements CallObserver {
  * Whether the command is excluded from the slow log. A command is excluded if its arguments may contain a secret, or if
  * it only runs other commands.
  */
-function isSilent({ flags }: Command): boolean {
+function skipsSlowLog({ flags }: Command): boolean {
   return flags.includes('skip_slowlog');
 }

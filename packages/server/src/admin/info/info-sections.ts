@@ -1,10 +1,10 @@
 /** The sections of INFO. Fields use Redis's names where an equivalent exists. Torc's own fields are under `# Torc`. */
 import { machine, release, type } from 'node:os';
 import { REDIS_VERSION } from '@torc/commands/scripting/lua/redis-library';
-import type { NodeFigures, TorcNode } from '@torc/node/node';
+import type { NodeStats, TorcNode } from '@torc/node/node';
 import type { CommandCounts } from './command-stats.ts';
 import type { AdminCall, ServerInfo } from '../server-info.ts';
-import { clusterFields } from '../cluster/cluster-view.ts';
+import { clusterInfoFields } from '../cluster/cluster-view.ts';
 import type { RingHost } from '../ring-host.ts';
 import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
 import { type ServerMode, serverMode } from '../server-mode.ts';
@@ -73,14 +73,14 @@ function nodeSections({ node, server: info, ringHost: host }: AdminCall, mode: S
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
     { title: 'Errorstats', fields: errorStats(info) },
-    { title: 'Cluster', fields: host && mode === 'cluster' ? clusterFields(host, 0) : { cluster_enabled: 0 } },
+    { title: 'Cluster', fields: host && mode === 'cluster' ? clusterInfoFields(host, 0) : { cluster_enabled: 0 } },
     { title: 'Keyspace', fields: keyspace(node, figures.keysByDb) },
     torcSection(node, figures, info, host),
   ];
 }
 
 /** The bytes of keys and values in memtables and caches. */
-export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: NodeFigures): number {
+export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: NodeStats): number {
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
 }
 
@@ -94,7 +94,7 @@ function clientFields(info: ServerInfo): InfoSection['fields'] {
   };
 }
 
-function memoryFields(info: ServerInfo, figures: NodeFigures): InfoSection['fields'] {
+function memoryFields(info: ServerInfo, figures: NodeStats): InfoSection['fields'] {
   const usedBytes = info.usedBytes();
   const { cache, libraries } = info.scripts;
   return {
@@ -104,7 +104,7 @@ function memoryFields(info: ServerInfo, figures: NodeFigures): InfoSection['fiel
     used_memory_peak_human: humanSize(info.peakUsedBytes()),
     used_memory_rss: info.residentBytes(),
     used_memory_dataset: dataInMemoryBytes(figures),
-    mem_clients_normal: info.unfinished.bytes + info.unsent.bytes + info.inboxes.bytes,
+    mem_clients_normal: info.inputMemory.bytes + info.outputMemory.bytes + info.inboxes.bytes,
     used_memory_scripts: cache.sizeBytes,
     number_of_cached_scripts: cache.count,
     number_of_functions: libraries.all.reduce((sum, { functions }) => sum + functions.length, 0),
@@ -122,7 +122,7 @@ function humanSize(bytes: number): string {
 }
 
 /** The fields that count from the start of the node, and that INFO shows since the last CONFIG RESETSTAT. */
-export function totalsOf(info: ServerInfo): Record<string, number> {
+export function resettableTotals(info: ServerInfo): Record<string, number> {
   return {
     total_connections_received: info.totalConnections,
     total_commands_processed: info.totalCommands,
@@ -130,8 +130,8 @@ export function totalsOf(info: ServerInfo): Record<string, number> {
     total_net_output_bytes: info.traffic.outputBytes,
     rejected_connections: info.refusedConnections,
     expired_keys: info.node.figures().expiredKeys,
-    client_output_buffer_limit_disconnections: info.inboxes.cutOff,
-    evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
+    client_output_buffer_limit_disconnections: info.inboxes.evictions,
+    evicted_clients: info.inputMemory.evictions + info.outputMemory.evictions,
   };
 }
 
@@ -139,7 +139,7 @@ function statsFields(info: ServerInfo): InfoSection['fields'] {
   const { errorReplies, totalsAtReset } = info.stats;
   const denied = info.access.log.totals;
   const topics = info.node.broker.subscriptions.localTopics;
-  const totals = Object.entries(totalsOf(info)).map(
+  const totals = Object.entries(resettableTotals(info)).map(
     ([name, total]) => [name, total - (totalsAtReset[name] ?? 0)] as const,
   );
   return {
@@ -194,12 +194,7 @@ function errorStats({ stats }: ServerInfo): Record<string, string> {
 }
 
 /** The fields that Redis does not have. */
-function torcSection(
-  node: TorcNode,
-  { engine }: NodeFigures,
-  info: ServerInfo,
-  host: RingHost | undefined,
-): InfoSection {
+function torcSection(node: TorcNode, { engine }: NodeStats, info: ServerInfo, host: RingHost | undefined): InfoSection {
   return {
     title: 'Torc',
     fields: {
@@ -228,11 +223,11 @@ function torcSection(
       torc_block_reads: engine.blockReads,
       torc_damaged_ranges: engine.damagedRanges,
       torc_disk_full: engine.diskFull ? 1 : 0,
-      torc_unfinished_input_bytes: info.unfinished.bytes,
-      torc_unfinished_input_cut: info.unfinished.cutOff,
-      torc_unsent_reply_bytes: info.unsent.bytes,
-      torc_unsent_reply_cut: info.unsent.cutOff,
-      torc_protocol_errors: info.brokenInput,
+      torc_unfinished_input_bytes: info.inputMemory.bytes,
+      torc_unfinished_input_cut: info.inputMemory.evictions,
+      torc_unsent_reply_bytes: info.outputMemory.bytes,
+      torc_unsent_reply_cut: info.outputMemory.evictions,
+      torc_protocol_errors: info.protocolErrors,
       torc_connections_waiting: info.waitingConnections(),
       ...pubsubFields(info),
       ...tlsFields(info),

@@ -2,7 +2,7 @@
 import { argText, type CommandArgs, copyArgs } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 
-export interface SlowEntry {
+export interface SlowLogEntry {
   readonly id: number;
   readonly wallMs: number;
   readonly tookUs: number;
@@ -19,7 +19,7 @@ const MAX_ARG_BYTES = 128;
  * The largest allowed value of `slowlog-max-len`. A slow log of this length takes about 50 MiB if every entry has 32
  * arguments of 150 bytes.
  */
-export const MAX_SLOW_ENTRIES = 10_000;
+export const MAX_SLOW_LOG_ENTRIES = 10_000;
 
 export const REDACTED = '(redacted)';
 
@@ -28,7 +28,7 @@ export class SlowLog {
   thresholdUs = 10_000;
   #length = 128;
   #nextId = 0;
-  #entries: SlowEntry[] = [];
+  #entries: SlowLogEntry[] = [];
 
   /**
    * The number of entries added to the slow log since the server started, including those that have since been removed.
@@ -47,11 +47,11 @@ export class SlowLog {
   }
 
   /** The entries of the slow log, newest first. */
-  get entries(): readonly SlowEntry[] {
+  get entries(): readonly SlowLogEntry[] {
     return this.#entries;
   }
 
-  add(entry: Omit<SlowEntry, 'id' | 'args'> & { readonly args: CommandArgs }): void {
+  add(entry: Omit<SlowLogEntry, 'id' | 'args'> & { readonly args: CommandArgs }): void {
     this.#entries.unshift({ ...entry, args: shortened(entry.args), id: this.#nextId });
     this.#nextId += 1;
     this.#entries.length = Math.min(this.#entries.length, this.#length);

@@ -10,14 +10,14 @@ import type { RingHost } from '../ring-host.ts';
 /** Incremented when a field changes its meaning. */
 const STATUS_VERSION = 1;
 
-export type Sizes = Required<Pick<Status, 'residentBytes' | 'diskBytes'>>;
+export type MemoryAndDiskUsage = Required<Pick<Status, 'residentBytes' | 'diskBytes'>>;
 
 /** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
 export function statusOf(
   node: TorcNode,
   info: ServerInfo,
   host: RingHost | undefined,
-  sizes: Sizes = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
+  sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
 ): Status {
   const { engine, keysByDb } = node.figures();
   const tls = info.certificateDays();

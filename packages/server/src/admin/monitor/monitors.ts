@@ -9,7 +9,7 @@
  * 5. A script's commands are shown after the script, when it has ended. An abandoned attempt shows none.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { CommandNeeds } from '@torc/commands/acl/command-needs';
+import { CommandPermissions } from '@torc/commands/acl/command-permissions';
 import type { CommandArgs } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import type { Command } from '@torc/commands/command';
@@ -128,7 +128,8 @@ export class Monitors {
 
   #isAllowed({ account, db }: Session): boolean {
     return (
-      account !== undefined && account.rights.denial(new CommandNeeds(this.#parts.command, NO_ARGS, db)) === undefined
+      account !== undefined &&
+      account.rights.denial(new CommandPermissions(this.#parts.command, NO_ARGS, db)) === undefined
     );
   }
 }

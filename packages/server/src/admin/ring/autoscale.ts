@@ -2,8 +2,8 @@
  * TORC.AUTOSCALE: the server side of `torc autoscale`. It is read-only; no command changes a policy or runs a provider.
  */
 import { SYNTAX_ERROR } from '@torc/commands/args';
-import { RING_ONLY } from '@torc/commands/errors';
-import { answerError } from '@torc/commands/render';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError } from '@torc/commands/render';
 import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
 import type { AdminRow } from '../server-info.ts';
 
@@ -15,16 +15,16 @@ export const torcAutoscale: AdminRow = {
     "Returns the autoscaler's status and recent decisions as JSON. With the LOOK argument, returns the current load measurements of the ring instead.",
   complexity: 'O(M) with M members',
   syntax: '[LOOK]',
-  run: ({ reply }) => reply.error(RING_ONLY),
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
   async onRing(call, { scaled }, { autoscaler }) {
     const { count } = call.args;
-    if (count > 2 || (count === 2 && !call.isWord(1, 'look'))) return answerError(SYNTAX_ERROR);
+    if (count > 2 || (count === 2 && !call.isWord(1, 'look'))) return renderError(SYNTAX_ERROR);
     const status: AutoscaleStatus = {
       node: scaled.self,
-      runner: scaled.named ?? null,
+      runner: scaled.activeAutoscaler ?? null,
       own: autoscaler?.status ?? null,
     };
-    const text = JSON.stringify(count === 1 ? status : (await scaled.look()).observation);
+    const text = JSON.stringify(count === 1 ? status : (await scaled.observe()).observation);
     return (reply) => reply.verbatim(text);
   },
 };

@@ -2,12 +2,12 @@
  * TORC.CHANGE and TORC.MOVES: the server side of `torc add`, `remove`, `replace`, `weight`, `rebalance` and `moves`.
  */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
-import { RING_ONLY } from '@torc/commands/errors';
-import { answerError, type Render } from '@torc/commands/render';
-import type { Refused } from '@torc/node/admin/change-results';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError, type ReplyRenderer } from '@torc/commands/render';
+import type { RefusedChange } from '@torc/node/admin/change-results';
 import { LAYOUTS } from '@torc/node/admin/database-api';
-import { type LayoutPins, parseDatabaseList, pinConflict } from '../../join/database-list.ts';
-import type { Order } from '../../join/member-changes.ts';
+import { type LayoutPins, parseDatabaseList, layoutPinConflict } from '../../join/database-list.ts';
+import type { ChangeCommand } from '../../join/member-changes.ts';
 import { parseAddress } from '../../join/node-address.ts';
 import { PeerListError } from '../../join/peer-list.ts';
 import type { AdminCall, AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
@@ -16,7 +16,7 @@ import type { AdminCall, AdminContainer, AdminRow, AdminSubcommand } from '../se
 const MAX_CHARS = 300;
 const MAX_WEIGHT = 65_535;
 
-const ORDER =
+const CHANGE_SYNTAX =
   '<ADD address [SHARDED databases] [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
 
 export const torcChange: AdminContainer = {
@@ -26,14 +26,14 @@ export const torcChange: AdminContainer = {
   summary: 'Adds, removes and replaces members; used by torc add, torc remove and related commands.',
   shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
   subcommands: {
-    plan: ordering(
+    plan: changeSubcommand(
       'plan',
       'Returns the replica moves that a membership change would cause, as JSON, without applying it.',
     ),
-    apply: ordering('apply', 'Starts a membership change and returns its status as JSON.'),
-    pause: steering('pause', 'Pauses a membership change: no new replica moves are started.'),
-    resume: steering('resume', 'Resumes a paused membership change.'),
-    cancel: steering('cancel', 'Cancels an unfinished membership change and moves its replicas back.'),
+    apply: changeSubcommand('apply', 'Starts a membership change and returns its status as JSON.'),
+    pause: controlSubcommand('pause', 'Pauses a membership change: no new replica moves are started.'),
+    resume: controlSubcommand('resume', 'Resumes a paused membership change.'),
+    cancel: controlSubcommand('cancel', 'Cancels an unfinished membership change and moves its replicas back.'),
   },
 };
 
@@ -50,50 +50,50 @@ export const torcMoves: AdminRow = {
  * which becomes a ring when a member is added. It therefore uses the `begin` hook instead of the usual `onRing` hook,
  * which runs only on ring members.
  */
-function ordering(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
+function changeSubcommand(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
   return {
     summary,
-    syntax: ORDER,
+    syntax: CHANGE_SYNTAX,
     comesAfterAll: true,
-    async begin(call): Promise<Render> {
+    async begin(call): Promise<ReplyRenderer> {
       const { changes } = call.server;
-      const order = orderOf(call);
-      if (typeof order === 'string') return answerError(order);
-      if (changes === undefined) return answerError('ERR the members of an embedded ring cannot be changed');
-      return answerOf(await changes[verb](order));
+      const order = parseChange(call);
+      if (typeof order === 'string') return renderError(order);
+      if (changes === undefined) return renderError('ERR the members of an embedded ring cannot be changed');
+      return jsonOrRefusalReply(await changes[verb](order));
     },
-    run: ({ reply, result }) => (result as Render)(reply),
+    run: ({ reply, result }) => (result as ReplyRenderer)(reply),
   };
 }
 
-function steering(verb: 'pause' | 'resume' | 'cancel', summary: string): AdminSubcommand {
+function controlSubcommand(verb: 'pause' | 'resume' | 'cancel', summary: string): AdminSubcommand {
   return {
     summary,
     syntax: 'id:integer',
-    run: ({ reply }) => reply.error(RING_ONLY),
+    run: ({ reply }) => reply.error(RING_ONLY_ERROR),
     async onRing(call, ring) {
       const id = call.integer(2);
-      return id === undefined ? answerError(NOT_AN_INTEGER) : answerOf(await ring.growth[verb](id));
+      return id === undefined ? renderError(NOT_AN_INTEGER) : jsonOrRefusalReply(await ring.growth[verb](id));
     },
   };
 }
 
-export function answerOf(outcome: object): Render {
+export function jsonOrRefusalReply(outcome: object): ReplyRenderer {
   if (!('refused' in outcome)) return (reply) => reply.verbatim(JSON.stringify(outcome));
-  const { refused, message } = outcome as Refused;
-  return answerError(`REFUSED ${refused}: ${message}`);
+  const { refused, message } = outcome as RefusedChange;
+  return renderError(`REFUSED ${refused}: ${message}`);
 }
 
 /**
  * Parses a membership change from the command's arguments, starting at index 2. If they are invalid, returns the error
  * reply as a string.
  */
-function orderOf(call: AdminCall): Order | string {
+function parseChange(call: AdminCall): ChangeCommand | string {
   const more = call.args.count - 3;
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
   const text = (arg: number): string => call.text(arg, MAX_CHARS);
   try {
-    if (is('add', 1) || is('add', 3) || is('add', 5)) return additionOf(call);
+    if (is('add', 1) || is('add', 3) || is('add', 5)) return parseAddition(call);
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
@@ -108,7 +108,7 @@ function orderOf(call: AdminCall): Order | string {
   return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
 }
 
-function additionOf(call: AdminCall): Order | string {
+function parseAddition(call: AdminCall): ChangeCommand | string {
   const at = parseAddress(call.text(3, MAX_CHARS));
   let pins: LayoutPins | undefined;
   for (let arg = 4; arg < call.args.count; arg += 2) {
@@ -116,6 +116,6 @@ function additionOf(call: AdminCall): Order | string {
     if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
     pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };
   }
-  const conflict = pinConflict(pins ?? {});
+  const conflict = layoutPinConflict(pins ?? {});
   return conflict === undefined ? { kind: 'add', at, ...(pins && { pins }) } : `ERR ${conflict}`;
 }

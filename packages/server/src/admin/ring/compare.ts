@@ -1,8 +1,8 @@
 /**
  * TORC.VERIFY and TORC.REPAIR: the server side of `torc verify` and `torc repair`. They run on a partition's leader.
  */
-import { RING_ONLY } from '@torc/commands/errors';
-import { answerError, type Render } from '@torc/commands/render';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { AdminCall, AdminRow } from '../server-info.ts';
 
@@ -20,7 +20,7 @@ export const torcVerify: AdminRow = {
     "Compares this node's replica of a partition that it leads with the followers' replicas, and returns the differences as JSON.",
   complexity: 'O(N) with N keys in the partition',
   syntax: 'class partition',
-  run: ({ reply }) => reply.error(RING_ONLY),
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
   onRing: (call, ring) => compare(call, ring, 'verify'),
 };
 
@@ -32,7 +32,7 @@ export const torcRepair: AdminRow = {
     'Like TORC.VERIFY, but also repairs the differences. Without arguments, starts repairing all partitions that this node leads.',
   complexity: 'O(N) with N keys in the partition',
   syntax: '[class partition]',
-  run: ({ reply }) => reply.error(RING_ONLY),
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
   onRing(call, ring) {
     if (call.args.count > 1) return compare(call, ring, 'repair');
     const due = ring.repairAll();
@@ -40,10 +40,10 @@ export const torcRepair: AdminRow = {
   },
 };
 
-async function compare(call: AdminCall, ring: RingApi, aim: 'verify' | 'repair'): Promise<Render> {
+async function compare(call: AdminCall, ring: RingApi, aim: 'verify' | 'repair'): Promise<ReplyRenderer> {
   const index = call.args.count === 3 ? call.text(2, MAX_CHARS) : '';
-  if (!/^\d{1,5}$/.test(index)) return answerError('ERR syntax error');
+  if (!/^\d{1,5}$/.test(index)) return renderError('ERR syntax error');
   const report = await ring.compare(call.text(1, MAX_CHARS), Number(index), aim);
-  if (report === undefined) return answerError('ERR no such partition: torc ring lists classes and partitions');
+  if (report === undefined) return renderError('ERR no such partition: torc ring lists classes and partitions');
   return (reply) => reply.verbatim(JSON.stringify(report));
 }

@@ -1,12 +1,12 @@
 /** TORC.DB: the server side of `torc db`. */
 import { SYNTAX_ERROR } from '@torc/commands/args';
-import { RING_ONLY } from '@torc/commands/errors';
-import { answerError, type Render } from '@torc/commands/render';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import { LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
 import { parseDatabaseList } from '../../join/database-list.ts';
 import { PeerListError } from '../../join/peer-list.ts';
 import type { AdminCall, AdminContainer } from '../server-info.ts';
-import { answerOf } from './change.ts';
+import { jsonOrRefusalReply } from './change.ts';
 
 /** Maximum length of a list of databases. */
 const MAX_CHARS = 100;
@@ -20,10 +20,10 @@ export const torcDb: AdminContainer = {
   subcommands: {
     list: {
       summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
-      run: ({ node, reply }) => answerOf(standaloneDatabases(node))(reply),
+      run: ({ node, reply }) => jsonOrRefusalReply(standaloneDatabases(node))(reply),
       async onRing({ node }, ring) {
         await node.member?.uses.readMajority();
-        return answerOf(await ring.databases.list());
+        return jsonOrRefusalReply(await ring.databases.list());
       },
     },
     clearuses: {
@@ -33,25 +33,27 @@ export const torcDb: AdminContainer = {
       syntax: 'databases',
       comesAfterAll: true,
       begin: (call) => withDatabases(call, (databases) => clearUses(call, databases)),
-      run: ({ reply, result }) => (result as Render)(reply),
+      run: ({ reply, result }) => (result as ReplyRenderer)(reply),
     },
     layout: {
       summary: 'Starts to change the layout of databases, such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases <SHARDED | UNSHARDED>',
-      run: ({ reply }) => reply.error(RING_ONLY),
+      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
       async onRing(call, ring) {
         const layout = LAYOUTS.find((word) => call.isWord(3, word));
-        if (layout === undefined) return answerError(SYNTAX_ERROR);
-        return withDatabases(call, async (databases) => answerOf(await ring.databases.setLayout(databases, layout)));
+        if (layout === undefined) return renderError(SYNTAX_ERROR);
+        return withDatabases(call, async (databases) =>
+          jsonOrRefusalReply(await ring.databases.setLayout(databases, layout)),
+        );
       },
     },
     cancel: {
       since: '0.3.0',
       summary: 'Cancels the layout changes of databases, such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases',
-      run: ({ reply }) => reply.error(RING_ONLY),
+      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
       onRing: (call, ring) =>
-        withDatabases(call, async (databases) => answerOf(await ring.databases.cancel(databases))),
+        withDatabases(call, async (databases) => jsonOrRefusalReply(await ring.databases.cancel(databases))),
     },
   },
 };
@@ -59,25 +61,25 @@ export const torcDb: AdminContainer = {
 /** Passes the call's list of databases to `work`, or answers with an error if it is invalid. */
 async function withDatabases(
   call: AdminCall,
-  work: (databases: readonly number[]) => Promise<Render>,
-): Promise<Render> {
+  work: (databases: readonly number[]) => Promise<ReplyRenderer>,
+): Promise<ReplyRenderer> {
   let databases: readonly number[];
   try {
     databases = parseDatabaseList(call.text(2, MAX_CHARS));
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
-    return answerError(`ERR ${error.message}`);
+    return renderError(`ERR ${error.message}`);
   }
   return work(databases);
 }
 
-async function clearUses({ node, ringHost }: AdminCall, databases: readonly number[]): Promise<Render> {
+async function clearUses({ node, ringHost }: AdminCall, databases: readonly number[]): Promise<ReplyRenderer> {
   const { member, uses } = node;
   // The clearing must be dated after the entries of members whose clocks are ahead.
   await member?.uses.exchangeWithAll();
   await uses.clear(databases);
   const isStored = (await member?.uses.exchangeWithAll()) ?? true;
-  if (isStored) return answerOf((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
+  if (isStored) return jsonOrRefusalReply((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
   const message = 'the record was cleared on too few members: the others follow when they can be reached';
-  return answerOf({ refused: 'unavailable', message });
+  return jsonOrRefusalReply({ refused: 'unavailable', message });
 }

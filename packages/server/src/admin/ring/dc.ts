@@ -1,12 +1,12 @@
 /** TORC.DC and TORC.QUIESCE: the server side of `torc dc` and `torc quiesce`. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
-import { RING_ONLY } from '@torc/commands/errors';
-import { answerError } from '@torc/commands/render';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError } from '@torc/commands/render';
 import { DC_ACTIONS } from '@torc/node/admin/dc-api';
 import { MAX_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
-import { timed } from '../../join/member-changes.ts';
+import { withDurationEstimate } from '../../join/member-changes.ts';
 import type { AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
-import { answerOf } from './change.ts';
+import { jsonOrRefusalReply } from './change.ts';
 
 /** Maximum length of an argument. It is long enough for any node or data centre name. */
 const MAX_CHARS = 300;
@@ -20,11 +20,11 @@ export const torcDc: AdminContainer = {
   subcommands: {
     list: {
       summary: 'Returns the data centres with their states, as JSON.',
-      run: ({ reply }) => reply.error(RING_ONLY),
-      onRing: (_, ring) => Promise.resolve(answerOf(ring.dcs.list())),
+      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+      onRing: (_, ring) => Promise.resolve(jsonOrRefusalReply(ring.dcs.list())),
     },
-    plan: ordering('plan', 'Returns the effects of a data centre operation as JSON, without applying it.'),
-    apply: ordering(
+    plan: actionSubcommand('plan', 'Returns the effects of a data centre operation as JSON, without applying it.'),
+    apply: actionSubcommand(
       'apply',
       'Takes a data centre out of service (evacuate or fence) or restores it, and returns the change as JSON.',
     ),
@@ -39,31 +39,31 @@ export const torcQuiesce: AdminRow = {
     'Stops a member from leading partitions for the given time (0 cancels), and returns as JSON whether the member can be stopped safely.',
   complexity: 'O(P) with P partitions',
   syntax: 'node [milliseconds:integer]',
-  run: ({ reply }) => reply.error(RING_ONLY),
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
   async onRing(call, ring) {
-    if (call.args.count > 3) return answerError(SYNTAX_ERROR);
+    if (call.args.count > 3) return renderError(SYNTAX_ERROR);
     const node = call.text(1, MAX_CHARS);
-    if (call.args.count === 2) return answerOf(await ring.quiesce.status(node));
+    if (call.args.count === 2) return jsonOrRefusalReply(await ring.quiesce.status(node));
     const forMs = call.integer(2) ?? -1;
-    if (forMs < 0 || forMs > MAX_QUIESCE_MS) return answerError(NOT_AN_INTEGER);
-    return answerOf(await ring.quiesce.set(node, forMs));
+    if (forMs < 0 || forMs > MAX_QUIESCE_MS) return renderError(NOT_AN_INTEGER);
+    return jsonOrRefusalReply(await ring.quiesce.set(node, forMs));
   },
 };
 
-function ordering(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
+function actionSubcommand(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
   return {
     summary,
     syntax: '<EVACUATE | FENCE | FAILBACK> dc [ACCEPTLOSS]',
-    run: ({ reply }) => reply.error(RING_ONLY),
+    run: ({ reply }) => reply.error(RING_ONLY_ERROR),
     async onRing(call, ring) {
       const { count } = call.args;
       const action = DC_ACTIONS.find((word) => call.isWord(2, word));
       const acceptsLoss = count === 5 && action === 'fence' && call.isWord(4, 'acceptloss');
-      if (action === undefined || (count > 4 && !acceptsLoss)) return answerError(SYNTAX_ERROR);
+      if (action === undefined || (count > 4 && !acceptsLoss)) return renderError(SYNTAX_ERROR);
       const request = { action, dc: call.text(3, MAX_CHARS) };
-      if (verb === 'apply') return answerOf(await ring.dcs.apply(request, acceptsLoss));
+      if (verb === 'apply') return jsonOrRefusalReply(await ring.dcs.apply(request, acceptsLoss));
       const plan = await ring.dcs.plan(request);
-      return answerOf('refused' in plan ? plan : timed(plan, ring.growth.list()));
+      return jsonOrRefusalReply('refused' in plan ? plan : withDurationEstimate(plan, ring.growth.list()));
     },
   };
 }

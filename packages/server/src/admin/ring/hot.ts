@@ -1,5 +1,5 @@
 /** TORC.HOT: the server side of `torc hot`. */
-import { heatReport } from '../heat/heat-report.ts';
+import { hotSpotReport } from '../heat/hot-spot-report.ts';
 import type { AdminRow } from '../server-info.ts';
 
 export const torcHot: AdminRow = {
@@ -8,5 +8,5 @@ export const torcHot: AdminRow = {
   since: '0.1.0',
   summary: "Returns the partitions and keys most used by this node's clients in the last few seconds, as JSON.",
   complexity: 'O(S) with S slots in use',
-  run: (call) => call.reply.verbatim(JSON.stringify(heatReport(call))),
+  run: (call) => call.reply.verbatim(JSON.stringify(hotSpotReport(call))),
 };

@@ -1,9 +1,9 @@
 /** TORC.JOIN member: handles a join request on the RESP port. */
-import { RING_ONLY } from '@torc/commands/errors';
-import type { Refused } from '@torc/node/admin/change-results';
-import { answerAsker } from '../../join/forming-server.ts';
-import { answerOfMember } from '../../join/join-answer.ts';
-import { LoneChanges } from '../../join/lone-changes.ts';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import type { RefusedChange } from '@torc/node/admin/change-results';
+import { writeJoinReply } from '../../join/bootstrap-server.ts';
+import { memberListAnswer } from '../../join/join-answer.ts';
+import { StandaloneChanges } from '../../join/standalone-changes.ts';
 import { parseMember, PeerListError } from '../../join/peer-list.ts';
 import type { AdminCall, AdminRow } from '../server-info.ts';
 
@@ -22,13 +22,13 @@ export const torcJoin: AdminRow = {
   run(call): void {
     const { ringHost: host, reply } = call;
     if (host !== undefined) {
-      const answer = host.answerJoin ?? ((asker) => answerOfMember(host.listed, asker));
-      return answerAsker({ answer }, call.text(1, MAX_CHARS), reply);
+      const answer = host.answerJoin ?? ((asker) => memberListAnswer(host.listed, asker));
+      return writeJoinReply({ answer }, call.text(1, MAX_CHARS), reply);
     }
     const why = call.result;
     call.result = undefined;
     if (why instanceof NoRing) reply.error(`REFUSED ${why.message}`);
-    else call.reply.error(RING_ONLY);
+    else call.reply.error(RING_ONLY_ERROR);
   },
 };
 
@@ -40,10 +40,10 @@ class NoRing extends Error {}
  */
 function becomeRing(call: AdminCall): Promise<NoRing | undefined> | undefined {
   const { changes } = call.server;
-  if (!(changes instanceof LoneChanges) || call.session.isChecked) return undefined;
+  if (!(changes instanceof StandaloneChanges) || call.session.needsAclCheck) return undefined;
   try {
-    const ring: Promise<object> = changes.ringForJoiner(parseMember(call.text(1, MAX_CHARS)));
-    return ring.then((outcome) => ('refused' in outcome ? new NoRing((outcome as Refused).message) : undefined));
+    const ring: Promise<object> = changes.convertForJoiner(parseMember(call.text(1, MAX_CHARS)));
+    return ring.then((outcome) => ('refused' in outcome ? new NoRing((outcome as RefusedChange).message) : undefined));
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return undefined;

@@ -1,6 +1,6 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
-import { RING_ONLY } from '@torc/commands/errors';
-import { stepNamed } from '@torc/node/replication/recovery/stuck-partitions';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { parseRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
 import type { AdminRow } from '../server-info.ts';
 
 /**
@@ -20,9 +20,9 @@ export const torcRecover: AdminRow = {
   run(call): void {
     const { args, ringHost: host, reply } = call;
     const recovery = host?.ring.recovery;
-    if (recovery === undefined) return call.reply.error(RING_ONLY);
+    if (recovery === undefined) return call.reply.error(RING_ONLY_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
-    const step = args.count === 4 ? stepNamed(call.text(1, MAX_CHARS)) : undefined;
+    const step = args.count === 4 ? parseRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
     const list = step === undefined ? '' : call.text(3, MAX_CHARS);
     if (step === undefined || list.length >= MAX_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {
       return reply.error('ERR syntax error');

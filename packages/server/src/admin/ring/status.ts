@@ -1,5 +1,5 @@
 /** TORC.STATUS: this node's state and its view of the ring, as JSON. */
-import { ringFor } from '../cluster/client-view.ts';
+import { ringHostForClient } from '../cluster/client-addresses.ts';
 import { statusOf } from '../info/status.ts';
 import type { AdminRow } from '../server-info.ts';
 
@@ -11,6 +11,6 @@ export const torcStatus: AdminRow = {
   complexity: 'O(M) with M members',
   run(call): void {
     const { reply, node, server, ringHost: host } = call;
-    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringFor(call, host))));
+    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringHostForClient(call, host))));
   },
 };

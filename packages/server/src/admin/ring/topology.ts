@@ -1,6 +1,6 @@
 /** TORC.TOPOLOGY and TORC.VOTERS: the server side of `torc topology`. */
-import { RING_ONLY } from '@torc/commands/errors';
-import { answerError } from '@torc/commands/render';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError } from '@torc/commands/render';
 import type { AdminRow } from '../server-info.ts';
 
 /** Maximum length of an argument. It is long enough for the names of all members of the largest possible ring. */
@@ -12,7 +12,7 @@ export const torcTopology: AdminRow = {
   since: '0.1.0',
   summary: 'Returns the epoch of the topology, its voters and its recent changes, as JSON.',
   complexity: 'O(1)',
-  run: ({ reply }) => reply.error(RING_ONLY),
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
   onRing: (_, ring) => Promise.resolve((reply) => reply.verbatim(JSON.stringify(ring.topology.history()))),
 };
 
@@ -24,16 +24,16 @@ export const torcVoters: AdminRow = {
     'Used by torc topology recover. Without arguments, reports as JSON which of the members that vote on topology changes respond. Given the exact list of unreachable members, appoints new voters.',
   complexity: 'O(M) with M members',
   syntax: '[members]',
-  run: ({ reply }) => reply.error(RING_ONLY),
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
   async onRing(call, ring) {
-    if (call.args.count > 2) return answerError('ERR syntax error');
+    if (call.args.count > 2) return renderError('ERR syntax error');
     if (call.args.count === 2) {
       const isDone = await ring.topology.recover(call.text(1, MAX_CHARS).split(','));
       return (reply) => reply.integer(Number(isDone));
     }
     const report = await ring.topology.voters();
     if (report === undefined)
-      return answerError('TRYAGAIN the topology keeps changing while it is being read: try again');
+      return renderError('TRYAGAIN the topology keeps changing while it is being read: try again');
     return (reply) => reply.verbatim(JSON.stringify(report));
   },
 };

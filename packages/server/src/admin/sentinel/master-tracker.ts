@@ -4,27 +4,27 @@
  * Clients close their connections on `+switch-master`, and may then repeat commands whose replies were pending. So:
  *
  * 1. The master changes at once only if it is out of service.
- * 2. Otherwise it changes when another node has been the better choice for `SETTLE_MS`.
+ * 2. Otherwise it changes when another node has been the better choice for `MASTER_SWITCH_DELAY_MS`.
  * 3. A node without a majority announces nothing. It may be the one that is cut off, and must not attract the clients
  *    of a healthy master.
  */
-import { bestMaster, type RingSnapshot, type SeenNode } from './ring-snapshot.ts';
+import { bestMaster, type RingSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
-export const SETTLE_MS = 10_000;
+export const MASTER_SWITCH_DELAY_MS = 10_000;
 
 export const EVENT_CHANNELS = ['+switch-master', '+slave', '+sdown', '-sdown'] as const;
 
 export interface SentinelEvent {
   readonly channel: (typeof EVENT_CHANNELS)[number];
   /** The previous master in `+switch-master`, and otherwise the replica that the event is about. */
-  readonly node: SeenNode;
-  readonly master: SeenNode;
+  readonly node: NodeSnapshot;
+  readonly master: NodeSnapshot;
 }
 
 export class MasterTracker {
-  #master: SeenNode | undefined;
+  #master: NodeSnapshot | undefined;
   /** The members at the last update with a majority. */
-  #known: ReadonlyMap<string, SeenNode>;
+  #known: ReadonlyMap<string, NodeSnapshot>;
   /** The node that is a better choice than the master, and since when. */
   #candidate: { readonly name: string; readonly sinceMs: number } | undefined;
 
@@ -34,7 +34,7 @@ export class MasterTracker {
   }
 
   /** The last announced master while it is in service, and otherwise the best node. */
-  masterIn(snapshot: RingSnapshot): SeenNode | undefined {
+  masterIn(snapshot: RingSnapshot): NodeSnapshot | undefined {
     const current = snapshot.nodes.find(({ name }) => name === this.#master?.name);
     return current?.isInService === true ? current : bestMaster(snapshot);
   }
@@ -61,17 +61,17 @@ export class MasterTracker {
     return events;
   }
 
-  #choose(snapshot: RingSnapshot, nowMs: number): SeenNode | undefined {
+  #choose(snapshot: RingSnapshot, nowMs: number): NodeSnapshot | undefined {
     const [best, current] = [bestMaster(snapshot), this.masterIn(snapshot)];
     if (best === undefined || best === current) {
       this.#candidate = undefined;
       return best;
     }
     if (this.#candidate?.name !== best.name) this.#candidate = { name: best.name, sinceMs: nowMs };
-    return nowMs - this.#candidate.sinceMs >= SETTLE_MS ? best : current;
+    return nowMs - this.#candidate.sinceMs >= MASTER_SWITCH_DELAY_MS ? best : current;
   }
 }
 
-function byName({ nodes }: RingSnapshot): ReadonlyMap<string, SeenNode> {
+function byName({ nodes }: RingSnapshot): ReadonlyMap<string, NodeSnapshot> {
   return new Map(nodes.map((node) => [node.name, node]));
 }

@@ -10,11 +10,11 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { Session } from '@torc/commands/session';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import { endpointText } from '../../net/endpoint.ts';
-import { memberEndpointFor } from '../cluster/client-view.ts';
+import { memberEndpointFor } from '../cluster/client-addresses.ts';
 import type { RingHost } from '../ring-host.ts';
 import type { ServerInfo } from '../server-info.ts';
 import { EVENT_CHANNELS, MasterTracker, type SentinelEvent } from './master-tracker.ts';
-import { bestMaster, type RingSnapshot, ringSnapshot, type SeenNode } from './ring-snapshot.ts';
+import { bestMaster, type RingSnapshot, ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 const POLL_MS = 100;
 
@@ -30,7 +30,7 @@ export class MasterWatch {
   }
 
   /** The node that clients should use. It agrees with the events that subscribers have received. */
-  masterIn(snapshot: RingSnapshot): SeenNode | undefined {
+  masterIn(snapshot: RingSnapshot): NodeSnapshot | undefined {
     return this.#tracker === undefined ? bestMaster(snapshot) : this.#tracker.masterIn(snapshot);
   }
 

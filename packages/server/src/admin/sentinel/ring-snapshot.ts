@@ -8,7 +8,7 @@ import { assert } from '@torc/base/assert';
 import type { MemberAddress } from '../../join/peer-list.ts';
 import type { RingHost } from '../ring-host.ts';
 
-export interface SeenNode {
+export interface NodeSnapshot {
   readonly name: string;
   readonly address: MemberAddress;
   readonly isSelf: boolean;
@@ -19,7 +19,7 @@ export interface SeenNode {
 
 export interface RingSnapshot {
   /** The members whose addresses are known, the most suitable master first. */
-  readonly nodes: readonly SeenNode[];
+  readonly nodes: readonly NodeSnapshot[];
   /** Whether more than half of the members are up. */
   readonly hasMajority: boolean;
 }
@@ -31,7 +31,7 @@ export function ringSnapshot(host: RingHost): RingSnapshot {
   const preferred = preferredActors(host);
   const rank = (actor: number): number => (preferred.includes(actor) ? preferred.indexOf(actor) : preferred.length);
   const members = ring.members.toSorted((a, b) => rank(a.actor) - rank(b.actor));
-  const nodes = members.flatMap(({ id: name, actor, state }): SeenNode[] => {
+  const nodes = members.flatMap(({ id: name, actor, state }): NodeSnapshot[] => {
     const address = host.placeOf(name);
     const isSelf = actor === ring.actor;
     const isUp = !ring.isDown(actor);
@@ -42,7 +42,7 @@ export function ringSnapshot(host: RingHost): RingSnapshot {
 }
 
 /** The most suitable master, or `undefined` if this node has been removed and sees no member. */
-export function bestMaster({ nodes }: RingSnapshot): SeenNode | undefined {
+export function bestMaster({ nodes }: RingSnapshot): NodeSnapshot | undefined {
   const best = nodes.find(({ isInService }) => isInService) ?? nodes.find(({ isUp }) => isUp);
   assert(best !== undefined || !nodes.some(({ isSelf }) => isSelf), 'a node always sees itself as up');
   return best;

@@ -1,9 +1,9 @@
 /** Describes the ring in Sentinel's terms: one master, its replicas, and the other Sentinels. */
 import { type Endpoint, endpointText } from '../../net/endpoint.ts';
-import { loneAddressFor, memberEndpointFor } from '../cluster/client-view.ts';
+import { standaloneAddressFor, memberEndpointFor } from '../cluster/client-addresses.ts';
 import { redisNodeId } from '../ring-host.ts';
 import type { AdminCall } from '../server-info.ts';
-import { ringSnapshot, type SeenNode } from './ring-snapshot.ts';
+import { ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 interface Instance extends Endpoint {
   readonly id: string;
@@ -31,18 +31,18 @@ export function sentinelView(call: AdminCall): SentinelView {
   const snapshot = host && ringSnapshot(host);
   const master = snapshot && server.masterWatch.masterIn(snapshot);
   if (host === undefined || snapshot === undefined || master === undefined) {
-    const self = { ...loneAddressFor(call), id: server.runId, isDown: false };
+    const self = { ...standaloneAddressFor(call), id: server.runId, isDown: false };
     return { name, ownId: self.id, master: self, replicas: [], sentinels: [], quorum: 1, epoch: 0 };
   }
   const { ring } = host;
-  const instanceOf = (node: SeenNode, isDown: boolean): Instance => ({
+  const instanceOf = (node: NodeSnapshot, isDown: boolean): Instance => ({
     ...memberEndpointFor(call, host, node.address),
     id: redisNodeId(ring, node.name),
     isDown,
   });
   // Members do not announce their Sentinel ports. Each is assumed to be as far from the client port as on this node.
-  const offset = session.isOnSentinelPort ? server.arrivalOf(session.id).port - server.port : undefined;
-  const sentinelOf = (node: SeenNode): Instance => ({
+  const offset = session.isOnSentinelPort ? server.localEndpointOf(session.id).port - server.port : undefined;
+  const sentinelOf = (node: NodeSnapshot): Instance => ({
     ...instanceOf(node, !node.isUp),
     ...(offset !== undefined && { port: node.address.respPort + offset }),
   });

@@ -4,30 +4,30 @@
  */
 import { randomUUID } from 'node:crypto';
 import { CodecError, Refusal } from '@torc/base/errors';
-import type { Level } from '@torc/base/level';
-import { COLLECTIONS } from '@torc/base/ports/transport';
+import type { Level } from '@torc/base/consistency-level';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { PAGE } from '@torc/base/record/value-type';
 import { READ, WRITE } from '@torc/commands/acl/user';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
-import { answerError } from '@torc/commands/render';
-import { callerOf, forwardToPosition } from '@torc/commands/routing/forward';
+import { renderError } from '@torc/commands/render';
+import { snapshotCaller, forwardToPosition } from '@torc/commands/routing/forward';
 import { EngineKey } from '@torc/storage/key';
-import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-names';
+import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { type Batch, BATCH_BYTES } from '../../backup/batch.ts';
-import { POSITIONS } from '../../backup/digest-list.ts';
-import { type Entry, NO_BYTES, readEntries } from '../../backup/entry.ts';
+import { RING_POSITION_COUNT } from '../../backup/digest-list.ts';
+import { type BackupEntry, NO_BYTES, readEntries } from '../../backup/entry.ts';
 import { EntryWriter } from '../../backup/entry-writer.ts';
 import { TRY_AGAIN } from '../../backup/open-snapshots.ts';
-import { shareName, shareOf } from '../../backup/share.ts';
-import { ringPlan, standalonePlan } from '../backup-plan.ts';
-import { answerOf } from '../ring/change.ts';
+import { backupPartitionName, backupPartitionOf } from '../../backup/backup-partition.ts';
+import { ringBackupPlan, standaloneBackupPlan } from '../backup-plan.ts';
+import { jsonOrRefusalReply } from '../ring/change.ts';
 import type { AdminCall, AdminContainer, AdminSubcommand } from '../server-info.ts';
 
-const PLACE = 'database:integer position:integer';
-const BATCH = `${PLACE} snapshot batch:integer`;
-const BAD_PLACE = 'ERR invalid database or ring position';
+const POSITION_SYNTAX = 'database:integer position:integer';
+const BATCH = `${POSITION_SYNTAX} snapshot batch:integer`;
+const BAD_POSITION = 'ERR invalid database or ring position';
 const SNAPSHOT_ID_CHARS = 36;
 const MAX_CLUSTER_ID_CHARS = 255;
 
@@ -36,28 +36,33 @@ export const torcBackup: AdminContainer = {
   since: '0.2.0',
   helpSince: '0.2.0',
   summary: 'Reads and restores partitions; used by torc backup.',
-  shared: { flags: ['admin', 'no_multi'], everyKeyAccess: READ, databases: () => 'all', needsFeature: COLLECTIONS },
+  shared: {
+    flags: ['admin', 'no_multi'],
+    everyKeyAccess: READ,
+    databases: () => 'all',
+    needsFeature: FEATURE_COLLECTIONS,
+  },
   subcommands: {
     plan: {
       summary: 'Returns the databases, the partitions with their leaders, and the undelivered hints, as JSON.',
       complexity: 'O(P) with P partitions',
       syntax: '[TLS]',
-      run: ({ node, reply }) => answerOf(standalonePlan(node))(reply),
+      run: ({ node, reply }) => jsonOrRefusalReply(standaloneBackupPlan(node))(reply),
       onRing: async (call, _, host) =>
-        answerOf(await ringPlan(call.node, host, call.args.count > 2 && call.isWord(2, 'tls'))),
+        jsonOrRefusalReply(await ringBackupPlan(call.node, host, call.args.count > 2 && call.isWord(2, 'tls'))),
     },
     open: {
       summary: 'Takes a snapshot of a partition, and returns its id and its key range once its writes are committed.',
-      syntax: PLACE,
+      syntax: POSITION_SYNTAX,
       // At `strict`, the reply waits until a majority has acknowledged an append that follows the snapshot. The
       // snapshot then has every committed write, and none that a later leader could roll back.
       ...atLeader('strict'),
       run(call): void {
-        const share = shareOf(call.node, call.partition);
+        const share = backupPartitionOf(call.node, call.partition);
         const id = randomUUID();
         call.server.backups.snapshots.open(id, share);
         call.waitForAll();
-        call.reply.value([id, shareName(share)]);
+        call.reply.value([id, backupPartitionName(share)]);
       },
     },
     digests: {
@@ -82,7 +87,7 @@ export const torcBackup: AdminContainer = {
     },
     close: {
       summary: 'Frees a snapshot.',
-      syntax: `${PLACE} snapshot`,
+      syntax: `${POSITION_SYNTAX} snapshot`,
       ...atSnapshot(),
       run(call): void {
         call.server.backups.snapshots.close(snapshotId(call));
@@ -115,7 +120,7 @@ export const torcBackup: AdminContainer = {
       everyKeyAccess: WRITE,
       summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished.',
       complexity: 'O(N)',
-      syntax: `${PLACE} <KEEP | REPLACE> entries ...`,
+      syntax: `${POSITION_SYNTAX} <KEEP | REPLACE> entries ...`,
       ...atLeader('quorum'),
       opensCollections: true,
       places: restoredKeys,
@@ -132,7 +137,7 @@ function atLeader(level: Level): Partial<AdminSubcommand> {
     places: placeKeys,
     forward(call, ringHost, forwarder): void {
       const [place] = placeKeys(call);
-      if (place === undefined) forwarder.sink.settle(answerError(BAD_PLACE), 0, callerOf(call));
+      if (place === undefined) forwarder.sink.settle(renderError(BAD_POSITION), 0, snapshotCaller(call));
       else forwardToPosition(call, ringHost, forwarder, place, level);
     },
   };
@@ -151,8 +156,8 @@ function snapshotId(call: Call): string {
 /** Returns an empty key at the position that the arguments name, or no key if they are invalid. */
 function placeKeys(call: Call): EngineKey[] {
   const [db, position = -1] = [call.database(2), call.integer(3)];
-  if (typeof db === 'string' || position < 0 || position >= POSITIONS) return [];
-  return [Object.assign(new EngineKey().aim(db, NO_BYTES, 0, 0), { position })];
+  if (typeof db === 'string' || position < 0 || position >= RING_POSITION_COUNT) return [];
+  return [Object.assign(new EngineKey().pointAt(db, NO_BYTES, 0, 0), { position })];
 }
 
 /** From the client's machine, the address of a member may lead to a node of another ring. */
@@ -199,12 +204,14 @@ function restoredKeys(call: Call): EngineKey[] {
 }
 
 /** The entries are divided among several arguments, because one entry may exceed the size limit of an argument. */
-function entriesOf({ args: { bytes, starts, ends, count } }: Call): Entry[] {
+function entriesOf({ args: { bytes, starts, ends, count } }: Call): BackupEntry[] {
   const parts = Array.from({ length: count - 5 }, (_, index) => bytes.subarray(starts[5 + index], ends[5 + index]));
   const joined = Buffer.concat(parts);
   return readEntries(new Uint8Array(joined.buffer, joined.byteOffset, joined.length));
 }
 
-function keysOf(entries: readonly Entry[]): EngineKey[] {
-  return entries.filter(({ kind }) => kind !== PAGE).map(({ db, key }) => new EngineKey().aim(db, key, 0, key.length));
+function keysOf(entries: readonly BackupEntry[]): EngineKey[] {
+  return entries
+    .filter(({ kind }) => kind !== PAGE)
+    .map(({ db, key }) => new EngineKey().pointAt(db, key, 0, key.length));
 }

@@ -4,8 +4,8 @@ import { Glob } from '@torc/base/glob';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import { arityFits } from '@torc/commands/dispatch';
-import { categoriesOf, describeCommand, documentCommand, statuses } from '@torc/commands/table/description';
-import { specArguments } from '@torc/commands/table/keys';
+import { categoriesOf, describeCommand, documentCommand, statusSet } from '@torc/commands/table/description';
+import { keyIndexesOfSpec } from '@torc/commands/table/keys';
 import type { AdminCall, AdminContainer } from '../server-info.ts';
 
 export const command: AdminContainer = {
@@ -62,7 +62,7 @@ export const command: AdminContainer = {
       run(call): void {
         const found = askedKeys(call);
         if (typeof found === 'string') return call.reply.error(found);
-        call.reply.value(found.map(({ arg, flags }) => [call.copy(arg), statuses(flags)]));
+        call.reply.value(found.map(({ arg, flags }) => [call.copy(arg), statusSet(flags)]));
       },
     },
     info: {
@@ -106,15 +106,15 @@ function askedKeys(call: AdminCall): AskedKey[] | string {
   const { args } = call;
   const count = args.count - 2;
   const name = (arg: number): string => printableText(args.bytes, args.starts[arg], args.ends[arg]);
-  const base = call.server.table.named(name(2));
+  const base = call.server.table.findByName(name(2));
   const isContainer = base?.subcommands !== undefined && count >= 2;
-  const command = isContainer ? call.server.table.full(`${name(2)}|${name(3)}`) : base;
+  const command = isContainer ? call.server.table.findByFullName(`${name(2)}|${name(3)}`) : base;
   if (command === undefined) return 'ERR Invalid command specified';
   if (command.keySpecs.length === 0) return 'ERR The command has no key arguments';
   if (!arityFits(command, count)) return 'ERR Invalid number of arguments specified for command';
   const inner = { bytes: args.bytes, starts: args.starts.subarray(2), ends: args.ends.subarray(2), count };
   const found = command.keySpecs.flatMap((spec) =>
-    specArguments(spec, inner).map((arg) => ({ arg: arg + 2, flags: spec.flags })),
+    keyIndexesOfSpec(spec, inner).map((arg) => ({ arg: arg + 2, flags: spec.flags })),
   );
   return found.length > 0 || command.flags.includes('no_mandatory_keys')
     ? found
@@ -126,7 +126,7 @@ function askedRows(call: AdminCall): readonly (Command | undefined)[] {
   if (args.count === 2) return call.server.table.rows;
   const rows: (Command | undefined)[] = [];
   for (let at = 2; at < args.count; at += 1) {
-    rows.push(call.server.table.full(printableText(args.bytes, args.starts[at], args.ends[at])));
+    rows.push(call.server.table.findByFullName(printableText(args.bytes, args.starts[at], args.ends[at])));
   }
   return rows;
 }

@@ -4,12 +4,12 @@ import { Glob } from '@torc/base/glob';
 import { DEFAULT_USER } from '@torc/commands/acl/user';
 import { argText } from '@torc/commands/args';
 import { wrongArity } from '@torc/commands/errors';
-import type { Render } from '@torc/commands/render';
-import { isError } from '@torc/commands/routing/reply-parts';
+import type { ReplyRenderer } from '@torc/commands/render';
+import { isError } from '@torc/commands/routing/reply-parsing';
 import { clampToSafe } from '@torc/commands/values/int64';
 import { parseEventClasses } from '@torc/node/pubsub/keyspace-events';
-import { runAside } from '@torc/storage/run-aside';
-import { totalsOf } from '../info/info-sections.ts';
+import { runInBackground } from '@torc/storage/background-errors';
+import { resettableTotals } from '../info/info-sections.ts';
 import type { AdminCall, AdminContainer } from '../server-info.ts';
 import { changeUsers } from '../users/change-users.ts';
 import { type Setting, SETTINGS } from './settings.ts';
@@ -39,7 +39,7 @@ export const config: AdminContainer = {
       summary: 'Resets the statistics of commands and errors, and the totals of INFO.',
       run(call): void {
         call.server.stats.reset();
-        call.server.stats.totalsAtReset = totalsOf(call.server);
+        call.server.stats.totalsAtReset = resettableTotals(call.server);
         call.reply.ok();
       },
     },
@@ -73,12 +73,12 @@ export const config: AdminContainer = {
         if (typeof planned === 'string') return reply.error(planned);
         const begin = reply.end;
         if (planned.password === undefined) reply.ok();
-        else (result as Render)(reply);
+        else (result as ReplyRenderer)(reply);
         if (isError(reply.bytes.subarray(begin))) return;
         for (const change of planned.changes) change();
         // `begin` has not set the event classes inside MULTI, or together with a password.
         if (planned.eventClasses !== undefined && result !== EVENTS_SET) {
-          void runAside(call.server.clock, setEventClasses(call, planned.eventClasses));
+          void runInBackground(call.server.clock, setEventClasses(call, planned.eventClasses));
         }
       },
     },
@@ -144,8 +144,8 @@ function plan(call: AdminCall, setting: Setting, arg: number, planned: Planned):
   if (change === undefined) return "can't set immutable config";
   const value = call.int64(arg);
   if (value === undefined) return "argument couldn't be parsed into an integer";
-  if (value < change.least || value > change.most) {
-    return `argument must be between ${change.least} and ${change.most} inclusive`;
+  if (value < change.min || value > change.max) {
+    return `argument must be between ${change.min} and ${change.max} inclusive`;
   }
   planned.changes.push(() => change.set(call.server, clampToSafe(value)));
   return undefined;

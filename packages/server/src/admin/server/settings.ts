@@ -4,7 +4,7 @@ import { SUBSCRIBER_LIMITS } from '@torc/node/pubsub/subscriptions';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { MAX_ACL_LOG_ENTRIES } from '../../acl/acl-log.ts';
 import type { ServerInfo } from '../server-info.ts';
-import { MAX_SLOW_ENTRIES } from '../info/slow-log.ts';
+import { MAX_SLOW_LOG_ENTRIES } from '../info/slow-log.ts';
 
 export interface Setting {
   readonly name: string;
@@ -13,8 +13,8 @@ export interface Setting {
   readonly isFixed?: boolean;
   /** Present if the setting can be changed, to an integer within these bounds. */
   readonly change?: {
-    readonly least: number;
-    readonly most: number;
+    readonly min: number;
+    readonly max: number;
     set(info: ServerInfo, value: number): void;
   };
 }
@@ -23,7 +23,7 @@ const { hardBytes, softBytes, softMs } = SUBSCRIBER_LIMITS;
 
 const BUSY_THRESHOLD: Omit<Setting, 'name'> = {
   value: (info) => info.node.holds.busyMs,
-  change: { least: 0, most: Number.MAX_SAFE_INTEGER, set: (info, value) => (info.node.holds.busyMs = value) },
+  change: { min: 0, max: Number.MAX_SAFE_INTEGER, set: (info, value) => (info.node.holds.busyMs = value) },
 };
 
 /**
@@ -50,8 +50,8 @@ const THRESHOLD_SETTINGS = Object.entries(ENCODING_THRESHOLDS).flatMap(([name, b
   const setting: Omit<Setting, 'name'> = {
     value: (info) => info.encodingThresholds.get(name) ?? byDefault,
     change: {
-      least: byDefault < 0 ? -(2 ** 31) : 0,
-      most: Number.MAX_SAFE_INTEGER,
+      min: byDefault < 0 ? -(2 ** 31) : 0,
+      max: Number.MAX_SAFE_INTEGER,
       set: (info, value) => info.encodingThresholds.set(name, value),
     },
   };
@@ -63,7 +63,7 @@ export const SETTINGS: readonly Setting[] = [
   {
     name: 'acllog-max-len',
     value: (info) => info.access.log.maxLength,
-    change: { least: 0, most: MAX_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
+    change: { min: 0, max: MAX_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
   },
   { name: 'appendfsync', value: (info) => info.sync, isFixed: true },
   { name: 'appendonly', value: () => 'yes', isFixed: true },
@@ -84,8 +84,8 @@ export const SETTINGS: readonly Setting[] = [
     name: 'latency-monitor-threshold',
     value: (info) => info.stats.latency.thresholdMs,
     change: {
-      least: 0,
-      most: Number.MAX_SAFE_INTEGER,
+      min: 0,
+      max: Number.MAX_SAFE_INTEGER,
       set: (info, value) => (info.stats.latency.thresholdMs = value),
     },
   },
@@ -93,7 +93,7 @@ export const SETTINGS: readonly Setting[] = [
   { name: 'maxclients', value: (info) => info.maxConnections },
   { name: 'maxmemory', value: () => 0, isFixed: true },
   // In Torc, this is the limit on the total size of the replies that clients have not read yet.
-  { name: 'maxmemory-clients', value: (info) => info.unsent.mostBytes },
+  { name: 'maxmemory-clients', value: (info) => info.outputMemory.maxBytes },
   { name: 'maxmemory-policy', value: () => 'noeviction', isFixed: true },
   { name: 'notify-keyspace-events', value: (info) => eventClassesText(info.node.broker.eventClasses) },
   { name: 'port', value: (info) => (info.port === info.tlsPort ? 0 : info.port) },
@@ -105,15 +105,15 @@ export const SETTINGS: readonly Setting[] = [
     name: 'slowlog-log-slower-than',
     value: (info) => info.stats.slowLog.thresholdUs,
     change: {
-      least: -1,
-      most: Number.MAX_SAFE_INTEGER,
+      min: -1,
+      max: Number.MAX_SAFE_INTEGER,
       set: (info, value) => (info.stats.slowLog.thresholdUs = value),
     },
   },
   {
     name: 'slowlog-max-len',
     value: (info) => info.stats.slowLog.maxLength,
-    change: { least: 0, most: MAX_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
+    change: { min: 0, max: MAX_SLOW_LOG_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
   },
   { name: 'timeout', value: () => 0, isFixed: true },
   { name: 'tls-port', value: (info) => info.tlsPort ?? 0 },

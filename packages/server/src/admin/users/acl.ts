@@ -1,15 +1,15 @@
 /** ACL: users and permissions. The reply to a change is sent once it is durable and the reachable peers have it. */
 import { randomBytes } from 'node:crypto';
 import { asciiBytes } from '@torc/base/bytes';
-import { deniedDeed } from '@torc/commands/acl/access-check';
+import { describeDenial } from '@torc/commands/acl/access-check';
 import { CATEGORIES, lowerCase } from '@torc/commands/acl/catalog';
-import { CommandNeeds } from '@torc/commands/acl/command-needs';
+import { CommandPermissions } from '@torc/commands/acl/command-permissions';
 import { channelRules, databaseRules, keyRules, type Selector, userFlags } from '@torc/commands/acl/user';
 import { argText, type CommandArgs, NOT_AN_INTEGER } from '@torc/commands/args';
 import { arityFits } from '@torc/commands/dispatch';
 import { badSubcommand, wrongArity } from '@torc/commands/errors';
-import { deferred } from '@torc/commands/keys/walk';
-import { answerError } from '@torc/commands/render';
+import { asyncCommand } from '@torc/commands/keys/walk';
+import { renderError } from '@torc/commands/render';
 import { clampToSafe } from '@torc/commands/values/int64';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { isUserName } from '../../acl/rules.ts';
@@ -18,9 +18,9 @@ import type { AdminCall, AdminContainer, ServerInfo } from '../server-info.ts';
 import { changeUsers } from './change-users.ts';
 
 const FOR_ALL = ['noscript', 'loading', 'stale'] as const;
-const USUAL_BITS = 256;
+const DEFAULT_BITS = 256;
 const MAX_BITS = 4096;
-const USUAL_ENTRIES = 10;
+const DEFAULT_ENTRIES = 10;
 
 export const acl: AdminContainer = {
   name: 'acl',
@@ -47,7 +47,7 @@ export const acl: AdminContainer = {
     deluser: {
       summary: 'Deletes users and closes their connections, on every node.',
       syntax: 'username ...',
-      ...deferred<ServerInfo>((call) => {
+      ...asyncCommand<ServerInfo>((call) => {
         const names = wordsFrom(call.args, 2);
         return changeUsers(call, 'acl|deluser', (users) => users.deleteUsers(names));
       }),
@@ -66,7 +66,7 @@ export const acl: AdminContainer = {
       run(call): void {
         const { args, reply } = call;
         if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
-        const bits = args.count === 3 ? call.int64(2) : USUAL_BITS;
+        const bits = args.count === 3 ? call.int64(2) : DEFAULT_BITS;
         if (bits === undefined) return reply.error(NOT_AN_INTEGER);
         if (bits <= 0 || bits > MAX_BITS) {
           return reply.error(
@@ -96,7 +96,7 @@ export const acl: AdminContainer = {
     load: {
       summary: "Replaces the users on all nodes with those in this node's ACL file.",
       complexity: 'O(N)',
-      ...deferred<ServerInfo>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
+      ...asyncCommand<ServerInfo>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
     },
     log: {
       summary: 'Returns the failed logins and denied commands on this node, newest first.',
@@ -107,18 +107,18 @@ export const acl: AdminContainer = {
     save: {
       summary: 'Writes the users into the ACL file of this node.',
       complexity: 'O(N)',
-      ...deferred<ServerInfo>((call) => changeUsers(call, 'acl|save', (users) => users.save().then(() => []))),
+      ...asyncCommand<ServerInfo>((call) => changeUsers(call, 'acl|save', (users) => users.save().then(() => []))),
     },
     setuser: {
       summary: 'Creates or changes a user, on every node.',
       complexity: 'O(N)',
       syntax: 'username [rule ...]',
       isSecret: (_args, arg) => arg >= 2,
-      ...deferred<ServerInfo>((call) => {
+      ...asyncCommand<ServerInfo>((call) => {
         const [name = '', ...rules] = wordsFrom(call.args, 2);
         if (isUserName(name)) return changeUsers(call, 'acl|setuser', (users) => users.setUser(name, rules));
         const problem = name === '' ? 'be empty' : 'contain spaces or null characters';
-        return Promise.resolve(answerError(`ERR Usernames can't ${problem}`));
+        return Promise.resolve(renderError(`ERR Usernames can't ${problem}`));
       }),
     },
     users: {
@@ -151,7 +151,7 @@ function dryRun(call: AdminCall): void {
   const { args, db, server, reply } = call;
   const account = server.access.users.find(argText(args, 2));
   if (account === undefined) return reply.error(`ERR User '${call.text(2)}' not found`);
-  const base = COMMANDS.named(call.text(3));
+  const base = COMMANDS.findByName(call.text(3));
   const isSubcommand = base?.subcommands !== undefined && args.count > 4;
   const name = `${base?.name}|${isSubcommand ? lowerCase(call.text(4)) : ''}`;
   const command = isSubcommand ? base.subcommands?.find((row) => row.name === name) : base;
@@ -163,10 +163,10 @@ function dryRun(call: AdminCall): void {
     count: args.count - 3,
   };
   if (!arityFits(command, asked.count)) return reply.error(wrongArity(command));
-  const needs = new CommandNeeds(command, asked, db);
+  const needs = new CommandPermissions(command, asked, db);
   const denial = command.flags.includes('no_auth') ? undefined : account.rights.denial(needs);
   if (denial === undefined) reply.ok();
-  else reply.value(bytesOf(`This user has no permissions to ${deniedDeed(denial, needs)}`));
+  else reply.value(bytesOf(`This user has no permissions to ${describeDenial(denial, needs)}`));
 }
 
 function aclLog(call: AdminCall): void {
@@ -177,9 +177,9 @@ function aclLog(call: AdminCall): void {
     access.log.reset();
     return reply.ok();
   }
-  const most = args.count === 3 ? call.int64(2) : USUAL_ENTRIES;
-  if (most === undefined) return reply.error(NOT_AN_INTEGER);
-  const entries = access.log.entries.slice(0, Math.max(0, clampToSafe(most)));
+  const maxEntries = args.count === 3 ? call.int64(2) : DEFAULT_ENTRIES;
+  if (maxEntries === undefined) return reply.error(NOT_AN_INTEGER);
+  const entries = access.log.entries.slice(0, Math.max(0, clampToSafe(maxEntries)));
   reply.array(entries.length);
   for (const { count, reason, context, object, username, atMs, clientInfo } of entries) {
     reply.map(7);

@@ -1,8 +1,8 @@
 /** Runs a change to the ACL users for a command, and converts the outcome into a reply. */
 import { DiskError } from '@torc/base/errors';
-import { answerError, type Render } from '@torc/commands/render';
-import { shown, UsersError } from '../../acl/acl-file.ts';
-import { RuleError, UNMATCHED } from '../../acl/rules.ts';
+import { renderError, type ReplyRenderer } from '@torc/commands/render';
+import { escapeByteString, UsersError } from '../../acl/acl-file.ts';
+import { RuleError, UNMATCHED_PARENTHESIS } from '../../acl/rules.ts';
 import type { Users } from '../../acl/users.ts';
 import type { AdminCall } from '../server-info.ts';
 
@@ -17,15 +17,15 @@ export async function changeUsers(
   call: AdminCall,
   command: string,
   change: (users: Users) => Promise<readonly string[]>,
-): Promise<Render> {
+): Promise<ReplyRenderer> {
   const { access } = call.server;
   const render = await access
     .change(call.session, command, () => change(access.users))
     .then(
-      (count): Render =>
+      (count): ReplyRenderer =>
         (reply) =>
           command === 'acl|deluser' ? reply.integer(count) : reply.ok(),
-      (error: unknown) => answerError(errorText(error)),
+      (error: unknown) => renderError(errorText(error)),
     );
   return (reply) => {
     render(reply);
@@ -35,13 +35,13 @@ export async function changeUsers(
 }
 
 function errorText(error: unknown): string {
-  if (error instanceof UsersError) return `ERR ${shown(Buffer.from(error.message).toString('latin1'))}`;
+  if (error instanceof UsersError) return `ERR ${escapeByteString(Buffer.from(error.message).toString('latin1'))}`;
   if (error instanceof DiskError) {
     const code = error.code === 'full' ? 'DISKFULL' : 'IOERR';
-    return `${code} cannot save the users, so the change was not applied: ${shown(error.message)}`;
+    return `${code} cannot save the users, so the change was not applied: ${escapeByteString(error.message)}`;
   }
   if (!(error instanceof RuleError)) throw error;
-  const rule = shown(error.rule.slice(0, SHOWN_CHARS));
-  if (error.message === UNMATCHED) return `ERR ${UNMATCHED} starting at '${rule}'.`;
+  const rule = escapeByteString(error.rule.slice(0, SHOWN_CHARS));
+  if (error.message === UNMATCHED_PARENTHESIS) return `ERR ${UNMATCHED_PARENTHESIS} starting at '${rule}'.`;
   return `ERR Error in ACL SETUSER modifier '${rule}': ${error.message}`;
 }

@@ -7,13 +7,13 @@
 import { z } from '@hono/zod-openapi';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { Reply } from '@torc/wire/resp/reply';
-import type { Caller, Scope } from '../caller.ts';
-import { commandOf } from '../command-lookup.ts';
+import type { Caller, CommandScope } from '../caller.ts';
+import { lookUpCommand } from '../command-lookup.ts';
 import type { HttpApp } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { MAX_COMMANDS } from '../limits.ts';
-import { DB, LEVEL, parseQuery, validate } from '../parameters.ts';
+import { DB_PARAMETER, LEVEL_PARAMETER, parseQuery, validateParameters } from '../parameters.ts';
 import { jsonResponse } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { parseCommand, parseCommands } from './command-parser.ts';
@@ -28,11 +28,11 @@ interface Form {
   readonly response: z.ZodType;
   readonly responseText: string;
   parse(body: Buffer): string[][];
-  run(caller: Caller, commands: string[][], scope: Scope, encoding: TextEncoding): Promise<string>;
+  run(caller: Caller, commands: string[][], scope: CommandScope, encoding: TextEncoding): Promise<string>;
 }
 
-const PARAMS = z.object({ db: DB });
-const QUERY = z.strictObject({ level: LEVEL.optional() });
+const PARAMS = z.object({ db: DB_PARAMETER });
+const QUERY = z.strictObject({ level: LEVEL_PARAMETER.optional() });
 const HEADERS = z.object({
   'Upstash-Encoding': z.enum(['base64']).optional().meta({
     description: 'Encodes the strings in results, except a plain `OK`. Without it, invalid UTF-8 becomes U+FFFD.',
@@ -115,7 +115,7 @@ function routeOf({ path, operationId, summary, body, example, response, response
 async function run(exchange: Exchange, form: Form, table: CommandTable): Promise<Response> {
   const caller = await exchange.authenticate();
   const [, first, db = ''] = exchange.path.split('/');
-  const scope = { ...(first === 'db' && validate(PARAMS, { db })), ...parseQuery(QUERY, exchange.query) };
+  const scope = { ...(first === 'db' && validateParameters(PARAMS, { db })), ...parseQuery(QUERY, exchange.query) };
   const encoding = encodingOf(exchange.incoming.headers['upstash-encoding']);
   const commands = form.parse(await exchange.jsonBody());
   for (const args of commands) requireStateless(table, args);
@@ -130,7 +130,7 @@ function encodingOf(header: string | string[] | undefined): TextEncoding {
 
 /** Rejects the whole request, because its other commands may depend on the rejected one, as they would on a SELECT. */
 function requireStateless(table: CommandTable, args: readonly string[]): void {
-  const command = commandOf(table, args);
+  const command = lookUpCommand(table, args);
   if (command?.needsConnection !== true) return;
   throw new HttpError(
     'ERR',

@@ -3,11 +3,17 @@ import { z } from '@hono/zod-openapi';
 import type { HttpApp } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
-import { DB, LEVEL, numeric, parseQuery } from '../parameters.ts';
+import { DB_PARAMETER, LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
 import { emptyResponse, jsonResponse, valueHeaders } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { keyOfPath, KEYS_PATH } from './key-path.ts';
-import { deleteCondition, entityTagOf, isNotModified, preconditionFailed, setCondition } from './preconditions.ts';
+import {
+  deleteConditionArgs,
+  entityTagOf,
+  isNotModified,
+  preconditionFailed,
+  setConditionArgs,
+} from './preconditions.ts';
 
 const PATH = `${KEYS_PATH}/{key}`;
 
@@ -22,8 +28,8 @@ const params = z.object({
 });
 
 const KEY_QUERY = z.strictObject({
-  db: DB.optional(),
-  level: LEVEL.optional(),
+  db: DB_PARAMETER.optional(),
+  level: LEVEL_PARAMETER.optional(),
   encoding: z
     .enum(['base64url'])
     .optional()
@@ -31,7 +37,7 @@ const KEY_QUERY = z.strictObject({
 });
 
 const PUT_QUERY = KEY_QUERY.extend({
-  ttl: numeric(z.number().min(0.001).max(MAX_TTL_SECONDS))
+  ttl: numericParameter(z.number().min(0.001).max(MAX_TTL_SECONDS))
     .optional()
     .meta({ description: 'Seconds until the key expires. Default: no expiry.', example: 60 }),
   context: z
@@ -125,7 +131,7 @@ async function putKey(exchange: Exchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { encoding, ttl, context, ...scope } = parseQuery(PUT_QUERY, exchange.query);
   const key = keyOfPath(exchange.path, encoding);
-  const condition = setCondition(exchange.incoming.headers);
+  const condition = setConditionArgs(exchange.incoming.headers);
   if (context !== undefined && condition.length > 0) {
     throw new HttpError('MISMATCH', 'a write takes either a context or a condition, not both');
   }
@@ -167,7 +173,7 @@ async function deleteKey(exchange: Exchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { encoding, ...scope } = parseQuery(KEY_QUERY, exchange.query);
   const key = keyOfPath(exchange.path, encoding);
-  const condition = deleteCondition(exchange.incoming.headers);
+  const condition = deleteConditionArgs(exchange.incoming.headers);
   // The count of DEL is ignored, because without a leader it can be 0 although the key is deleted.
   if (condition.length === 0) await caller.run(['DEL', key], scope);
   else if ((await caller.run(['DELEX', key, ...condition], scope)) === 0) throw preconditionFailed();

@@ -28,7 +28,7 @@ export function isNotModified(headers: IncomingHttpHeaders, tag: string): boolea
 }
 
 /** Returns the options of SET that express the request's condition. */
-export function setCondition({ 'if-match': match, 'if-none-match': noneMatch }: IncomingHttpHeaders): string[] {
+export function setConditionArgs({ 'if-match': match, 'if-none-match': noneMatch }: IncomingHttpHeaders): string[] {
   if (match !== undefined && noneMatch !== undefined) {
     throw new HttpError('MISMATCH', 'a write takes either If-Match or If-None-Match, not both');
   }
@@ -38,7 +38,7 @@ export function setCondition({ 'if-match': match, 'if-none-match': noneMatch }: 
 }
 
 /** Returns the options of DELEX that express the request's condition. */
-export function deleteCondition({ 'if-match': match, 'if-none-match': noneMatch }: IncomingHttpHeaders): string[] {
+export function deleteConditionArgs({ 'if-match': match, 'if-none-match': noneMatch }: IncomingHttpHeaders): string[] {
   if (noneMatch !== undefined) throw new HttpError('ERR', 'DELETE does not support If-None-Match: use If-Match');
   if (match === undefined) return [];
   return match === '*' ? ['IFDNE', NO_DIGEST] : ['IFDEQ', digestIn(match, false)];
@@ -46,13 +46,15 @@ export function deleteCondition({ 'if-match': match, 'if-none-match': noneMatch 
 
 function lists(header: string, tag: string, acceptsWeak: boolean): boolean {
   if (header === '*') return true;
-  return [...header.matchAll(TAG)].some(([, weak, text]) => `"${text}"` === tag && (acceptsWeak || weak === undefined));
+  return [...header.matchAll(TAG)].some(
+    ([, weakPrefix, text]) => `"${text}"` === tag && (acceptsWeak || weakPrefix === undefined),
+  );
 }
 
 function digestIn(header: string, acceptsWeak: boolean): string {
-  const [, weak, text] = ONE_TAG.exec(header) ?? [];
+  const [, weakPrefix, text] = ONE_TAG.exec(header) ?? [];
   if (text === undefined) {
     throw new HttpError('ERR', 'the condition of a write must be * or one entity tag, with its quotation marks');
   }
-  return /^[\da-f]{16}$/.test(text) && (acceptsWeak || weak === undefined) ? text : NO_DIGEST;
+  return /^[\da-f]{16}$/.test(text) && (acceptsWeak || weakPrefix === undefined) ? text : NO_DIGEST;
 }

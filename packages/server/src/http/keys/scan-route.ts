@@ -3,7 +3,7 @@ import { z } from '@hono/zod-openapi';
 import { MAX_COUNT } from '@torc/commands/keys/scan';
 import type { HttpApp } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import { DB, LEVEL, numeric, parseQuery } from '../parameters.ts';
+import { DB_PARAMETER, LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
 import { jsonResponse } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { KEYS_PATH, pathOfKey } from './key-path.ts';
@@ -11,8 +11,8 @@ import { KEYS_PATH, pathOfKey } from './key-path.ts';
 const DEFAULT_COUNT = 100;
 
 const QUERY = z.strictObject({
-  db: DB.optional(),
-  level: LEVEL.optional(),
+  db: DB_PARAMETER.optional(),
+  level: LEVEL_PARAMETER.optional(),
   cursor: z
     .string()
     .regex(/^[0-9]{1,16}$/)
@@ -23,7 +23,7 @@ const QUERY = z.strictObject({
     .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
     .optional()
     .meta({ description: 'Lists only keys of this type.', example: 'string' }),
-  count: numeric(z.int().min(1).max(MAX_COUNT))
+  count: numericParameter(z.int().min(1).max(MAX_COUNT))
     .optional()
     .meta({ description: `About how many keys to examine. Default: ${DEFAULT_COUNT}.`, example: 1000 }),
 });

@@ -2,18 +2,18 @@
 import { groupBy } from '@torc/base/group-by';
 import type { Rights } from '@torc/commands/acl/rights';
 import type { Autoscaler, HotKey, SlowCommand, Snapshot } from '@torc/dashboard/model';
-import { keyNamed } from '../../admin/heat/sampled-keys.ts';
+import { parseSketchKey } from '../../admin/heat/sampled-keys.ts';
 import type { ReportDetails } from '../../health/member-report.ts';
-import { cellText, quoted } from '../../shown-bytes.ts';
+import { formatCell, quoteBytes } from '../../bytes-text.ts';
 
 const ROWS = 6;
 
 /** The nodes' details, by node name. */
-export type Details = ReadonlyMap<string, ReportDetails>;
+export type DetailsByNode = ReadonlyMap<string, ReportDetails>;
 
-export function activityFor(
+export function visibleActivity(
   rights: Rights,
-  details: Details,
+  details: DetailsByNode,
   databases: readonly number[],
 ): Pick<Snapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
@@ -25,17 +25,17 @@ export function activityFor(
   };
 }
 
-function hotKeys(details: Details, rights: Rights): HotKey[] {
+function hotKeys(details: DetailsByNode, rights: Rights): HotKey[] {
   const reported = [...details.values()].flatMap((one) => one.hotKeys);
   return [...groupBy(reported, ({ name }) => name)]
-    .map(([name, same]) => ({ ...keyNamed(name), perSecond: same.reduce((sum, one) => sum + one.perSecond, 0) }))
+    .map(([name, same]) => ({ ...parseSketchKey(name), perSecond: same.reduce((sum, one) => sum + one.perSecond, 0) }))
     .filter(({ db, key }) => rights.readable(db)?.(key, 0, key.length) ?? true)
     .sort((a, b) => b.perSecond - a.perSecond)
     .slice(0, ROWS)
-    .map(({ db, key, perSecond }) => ({ db, key: cellText(key), perSecond }));
+    .map(({ db, key, perSecond }) => ({ db, key: formatCell(key), perSecond }));
 }
 
-function slowCommands(details: Details, showsArguments: boolean): SlowCommand[] {
+function slowCommands(details: DetailsByNode, showsArguments: boolean): SlowCommand[] {
   const entries = [...details].flatMap(([node, one]) => one.slowCommands.map((entry) => ({ node, ...entry })));
   return newest(entries).map(({ node, timeMs, tookUs, args, hasMoreArgs }) => {
     const shown = showsArguments ? args : args.slice(0, 1);
@@ -46,10 +46,10 @@ function slowCommands(details: Details, showsArguments: boolean): SlowCommand[] 
 
 function argumentText(arg: string): string {
   const bytes = Buffer.from(arg, 'latin1');
-  return arg.includes(' ') ? quoted(bytes) : cellText(bytes);
+  return arg.includes(' ') ? quoteBytes(bytes) : formatCell(bytes);
 }
 
-function autoscaler(details: Details): Autoscaler {
+function autoscaler(details: DetailsByNode): Autoscaler {
   const all = [...details.values()];
   return {
     isConfigured: all.some(({ decisions }) => decisions !== undefined),

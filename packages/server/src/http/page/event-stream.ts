@@ -1,28 +1,28 @@
 /** Sends the feed to one page as server-sent events. The credentials and rights are checked again for each event. */
 import type { ServerResponse } from 'node:http';
 import type { Rights } from '@torc/commands/acl/rights';
-import type { Update } from '@torc/dashboard/model';
+import type { FeedUpdate } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { Caller } from '../caller.ts';
 import { HttpError } from '../http-error.ts';
-import { SAFE_HEADERS } from '../responses.ts';
-import { activityFor } from './activity.ts';
-import type { Feed, Viewer } from './feed.ts';
+import { SECURITY_HEADERS } from '../responses.ts';
+import { visibleActivity } from './activity.ts';
+import type { StatusFeed, FeedListener } from './status-feed.ts';
 import { shardingFindingsFor } from './sharding-findings.ts';
 
 /** Published in `docs/reference/limits.md`. */
 export const MAX_VIEWERS = 64;
 
 /** `x-accel-buffering` keeps nginx from holding events back. */
-const HEADERS = { ...SAFE_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
+const HEADERS = { ...SECURITY_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
-export function streamFeed(feed: Feed, info: ServerInfo, caller: Caller, outgoing: ServerResponse): void {
+export function streamFeed(feed: StatusFeed, info: ServerInfo, caller: Caller, outgoing: ServerResponse): void {
   if (feed.viewers >= MAX_VIEWERS) {
     throw new HttpError('OVERLOADED', `${MAX_VIEWERS} pages are open on this node: close one, or use another node`);
   }
   const user = Buffer.from(caller.user, 'latin1').toString();
   let sentUntilMs = 0;
-  const viewer: Viewer = ({ overview, details }) => {
+  const viewer: FeedListener = ({ overview, details }) => {
     const rights = rightsOf(info, caller);
     if (rights === undefined) return end();
     // A slow reader misses events instead of making the node queue them. Each event contains the whole state.
@@ -31,13 +31,13 @@ export function streamFeed(feed: Feed, info: ServerInfo, caller: Caller, outgoin
     const snapshot = rights.allows('torc.status')
       ? {
           ...overview,
-          ...activityFor(rights, details, databases),
+          ...visibleActivity(rights, details, databases),
           shardingFindings: shardingFindingsFor(rights, info.node),
         }
       : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
     sentUntilMs = samples.at(-1)?.timeMs ?? 0;
-    outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies Update)}\n\n`);
+    outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies FeedUpdate)}\n\n`);
   };
   const end = (): void => {
     feed.remove(viewer);

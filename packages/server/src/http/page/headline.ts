@@ -1,6 +1,6 @@
 /** Chooses the sentence at the top of the page: the most urgent fact, and what to do about it. */
 import { countText, durationText } from '@torc/base/quantity-text';
-import type { Headline, NodeView, Task } from '@torc/dashboard/model';
+import type { StatusHeadline, NodeView, Task } from '@torc/dashboard/model';
 
 const MAX_NAMES = 3;
 const MAX_PROBLEMS = 8;
@@ -12,7 +12,7 @@ const MAX_PROBLEMS = 8;
 const ELECTION_MS = { usual: 10_000, duringChange: 60_000 };
 
 /** The optional fields concern rings only. */
-export interface Condition {
+export interface HealthSummary {
   readonly nodes: readonly Pick<NodeView, 'name' | 'state' | 'silentMs' | 'missedWrites'>[];
   /** The problems of the nodes that are not down, as `torc status` prints them: a fact, a colon and the remedy. */
   readonly problems: readonly string[];
@@ -26,17 +26,23 @@ export interface Condition {
   readonly unchecked?: readonly string[];
 }
 
-export function headlineOf(condition: Condition): Headline {
+export function headlineOf(condition: HealthSummary): StatusHeadline {
   const headline = mostUrgent(condition);
   const { unchecked = [] } = condition;
   const note = `This page cannot check ${namesOf(unchecked)}, whose release is older: run torc status`;
   return { ...headline, more: [...headline.more.slice(0, MAX_PROBLEMS), ...(unchecked.length > 0 ? [note] : [])] };
 }
 
-function mostUrgent({ nodes, problems, withoutMajority = 0, leaderlessMs = 0, changes = [] }: Condition): Headline {
+function mostUrgent({
+  nodes,
+  problems,
+  withoutMajority = 0,
+  leaderlessMs = 0,
+  changes = [],
+}: HealthSummary): StatusHeadline {
   const isElecting = leaderlessMs < ELECTION_MS[changes.length > 0 ? 'duringChange' : 'usual'];
   const known = problems.filter((problem) => !(isElecting && problem.includes(' has no leader for ')));
-  const [passing, lasting] = [known.filter(endsByItself), known.filter((problem) => !endsByItself(problem))];
+  const [passing, lasting] = [known.filter(isTransient), known.filter((problem) => !isTransient(problem))];
   const all = [...lasting, ...passing];
   const down = nodes.filter(({ state }) => state === 'down');
   if (down.length > 0) return { ...outage(down, withoutMajority), more: all };
@@ -54,7 +60,7 @@ function mostUrgent({ nodes, problems, withoutMajority = 0, leaderlessMs = 0, ch
   const late = nodes.filter(({ state }) => state === 'catching up' || state === 'starting');
   if (late.length > 0)
     return busy(
-      `${namesOf(late.map(({ name }) => name))} ${late.length === 1 ? 'is' : 'are'} catching up${lackOf(late)}.`,
+      `${namesOf(late.map(({ name }) => name))} ${late.length === 1 ? 'is' : 'are'} catching up${missedWritesText(late)}.`,
     );
   if (passing.length > 0) return fromProblems('busy', all, nodes);
   if (known.length < problems.length) return busy('The nodes are electing leaders.');
@@ -62,11 +68,11 @@ function mostUrgent({ nodes, problems, withoutMajority = 0, leaderlessMs = 0, ch
   return { tone: 'ok', sentence: 'All is well.', advice: `${up}. There is nothing to do.`, more: [] };
 }
 
-function busy(sentence: string): Headline {
+function busy(sentence: string): StatusHeadline {
   return { tone: 'busy', sentence, advice: 'There is nothing to do: this ends by itself.', more: [] };
 }
 
-function outage(down: Condition['nodes'], withoutMajority: number): Omit<Headline, 'more'> {
+function outage(down: HealthSummary['nodes'], withoutMajority: number): Omit<StatusHeadline, 'more'> {
   const isOne = down.length === 1;
   const span = durationText(Math.min(...down.map(({ silentMs }) => silentMs)) / 1000);
   const fact = `${namesOf(down.map(({ name }) => name))} ${isOne ? 'has' : 'have'} been down for ${span}.`;
@@ -80,16 +86,16 @@ function outage(down: Condition['nodes'], withoutMajority: number): Omit<Headlin
   }
   return {
     tone: 'warning',
-    sentence: `${fact} Nothing is lost${lackOf(down)}.`,
+    sentence: `${fact} Nothing is lost${missedWritesText(down)}.`,
     advice: `${start} If ${isOne ? 'it' : 'a node'} is gone for good, run torc replace or torc remove.`,
   };
 }
 
 function fromProblems(
-  tone: Headline['tone'],
+  tone: StatusHeadline['tone'],
   [first = '', ...more]: readonly string[],
-  nodes: Condition['nodes'],
-): Headline {
+  nodes: HealthSummary['nodes'],
+): StatusHeadline {
   const [fact = '', ...remedy] = first.split(': ');
   const sentenceOf = (text: string): string => {
     const beginsWithName = nodes.some(({ name }) => text.startsWith(`${name} `));
@@ -98,11 +104,11 @@ function fromProblems(
   return { tone, sentence: sentenceOf(fact), advice: remedy.length === 0 ? '' : sentenceOf(remedy.join(': ')), more };
 }
 
-function endsByItself(problem: string): boolean {
+function isTransient(problem: string): boolean {
   return /: (wait|it is waiting|it will) /.test(problem);
 }
 
-function lackOf(nodes: Condition['nodes']): string {
+function missedWritesText(nodes: HealthSummary['nodes']): string {
   const writes = Math.max(...nodes.map(({ missedWrites }) => missedWrites));
   return writes === 0
     ? ''

@@ -1,8 +1,8 @@
 /** Lists keys and reads values one page at a time, with ordinary commands, so that the user's rights apply. */
 import type { Rights } from '@torc/commands/acl/rights';
-import type { KeyFacts, KeyPage, KeyQuery, ValuePage, ValueQuery } from '@torc/dashboard/model';
+import type { KeyMetadata, KeyPage, KeyQuery, ValuePage, ValueQuery } from '@torc/dashboard/model';
 import type { Reply } from '@torc/wire/resp/reply';
-import { cellBytes, cellText, printable, textOf } from '../../shown-bytes.ts';
+import { parseCell, formatCell, printableValue, decodeUtf8 } from '../../bytes-text.ts';
 import type { Caller } from '../caller.ts';
 
 const PAGE_KEYS = 25;
@@ -33,21 +33,21 @@ const READERS: Readonly<Record<string, TypeReader>> = {
   stream: { lengthCommand: 'XLEN', columns: ['ID', 'Fields'], read: readStream },
 };
 
-export async function keyPage(
+export async function readKeyPage(
   caller: Caller,
   rights: Rights,
   { db, pattern, type, cursor }: KeyQuery,
 ): Promise<KeyPage> {
   // Unlike SCAN, TORC.SCAN covers the whole ring with any `--key-scope`.
   const command = rights.allows('torc.scan') ? 'TORC.SCAN' : 'SCAN';
-  const filter = ['MATCH', cellBytes(pattern), ...(type === null ? [] : ['TYPE', type])];
+  const filter = ['MATCH', parseCell(pattern), ...(type === null ? [] : ['TYPE', type])];
   const keys: Uint8Array[] = [];
   let next = cursor ?? '0';
   for (let round = 0; round < SCAN_ROUNDS && keys.length < PAGE_KEYS; round += 1) {
     const reply = await caller.run([command, next, 'COUNT', String(PAGE_KEYS * 2 ** round), ...filter], { db });
     const [after, found] = reply as [Uint8Array, Uint8Array[]];
     keys.push(...found);
-    next = cellText(after);
+    next = formatCell(after);
     if (next === '0') break;
   }
   const facts = await factsOf(
@@ -59,22 +59,27 @@ export async function keyPage(
   return { keys: facts.filter((one) => one.type !== 'none'), cursor: next === '0' ? null : next };
 }
 
-export async function valuePage(
+export async function readValuePage(
   caller: Caller,
   rights: Rights,
   { db, key: name, cursor }: ValueQuery,
 ): Promise<ValuePage> {
-  const key = cellBytes(name);
+  const key = parseCell(name);
   const run: Run = (...args) => caller.run(args, { db });
   const type = (await run('TYPE', key)) as string;
-  const [facts] = (await factsOf(caller, rights, db, [key])) as [KeyFacts];
+  const [facts] = (await factsOf(caller, rights, db, [key])) as [KeyMetadata];
   const reader = READERS[type];
   if (reader === undefined) return { ...facts, type, length: 0, columns: [], rows: [], cursor: null };
   const length = Number(await run(reader.lengthCommand, key));
   return { ...facts, type, length, columns: reader.columns, ...(await reader.read(run, key, cursor, length)) };
 }
 
-async function factsOf(caller: Caller, rights: Rights, db: number, keys: readonly Uint8Array[]): Promise<KeyFacts[]> {
+async function factsOf(
+  caller: Caller,
+  rights: Rights,
+  db: number,
+  keys: readonly Uint8Array[],
+): Promise<KeyMetadata[]> {
   // Skip what the user may not run, because each denial would add an entry to the ACL log.
   const ask = (name: string): Promise<Reply[]> | Reply[] =>
     rights.allows(name)
@@ -89,7 +94,7 @@ async function factsOf(caller: Caller, rights: Rights, db: number, keys: readonl
   return keys.map((key, at) => {
     const type = types[at];
     return {
-      key: cellText(key),
+      key: formatCell(key),
       type: typeof type === 'string' ? type : null,
       ttlMs: numberOf(ttls[at]),
       sizeBytes: numberOf(sizes[at]),
@@ -99,14 +104,14 @@ async function factsOf(caller: Caller, rights: Rights, db: number, keys: readonl
 
 async function readString(run: Run, key: Uint8Array, _: string | null, length: number): Promise<Rows> {
   const head = (await run('GETRANGE', key, '0', String(STRING_BYTES - 1))) as Uint8Array;
-  return { rows: [[shortened(head, length, printable)]], cursor: null };
+  return { rows: [[shortened(head, length, printableValue)]], cursor: null };
 }
 
 function byCursor(command: string, width: number): TypeReader['read'] {
   return async (run, key, cursor) => {
     const reply = await run(command, key, cursor ?? '0', 'COUNT', String(PAGE_ELEMENTS));
     const [after, parts] = reply as [Uint8Array, Uint8Array[]];
-    const next = cellText(after);
+    const next = formatCell(after);
     return { rows: rowsOf(parts, width), cursor: next === '0' ? null : next };
   };
 }
@@ -127,13 +132,13 @@ async function readStream(run: Run, key: Uint8Array, cursor: string | null): Pro
   const reply = await run('XRANGE', key, cursor ?? '-', '+', 'COUNT', String(PAGE_ELEMENTS + 1));
   const rows = (reply as [Uint8Array, Uint8Array[]][]).map(([id, parts]) => {
     const fields = rowsOf(parts.slice(0, 2 * ENTRY_FIELDS), 2).map((pair) => pair.join(': '));
-    return [cellText(id), [...fields, ...(parts.length > 2 * ENTRY_FIELDS ? ['…'] : [])].join('\n')];
+    return [formatCell(id), [...fields, ...(parts.length > 2 * ENTRY_FIELDS ? ['…'] : [])].join('\n')];
   });
   return { rows: rows.slice(0, PAGE_ELEMENTS), cursor: rows[PAGE_ELEMENTS]?.[0] ?? null };
 }
 
 function rowsOf(parts: readonly Uint8Array[], width: number): string[][] {
-  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, cellText));
+  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, formatCell));
   return Array.from({ length: cells.length / width }, (_, at) => cells.slice(at * width, (at + 1) * width));
 }
 
@@ -141,6 +146,6 @@ function rowsOf(parts: readonly Uint8Array[], width: number): string[][] {
 function shortened(head: Uint8Array, length: number, format: (bytes: Uint8Array) => string): string {
   if (head.length >= length) return format(head);
   const ends = [0, 1, 2, 3].map((cut) => head.subarray(0, head.length - cut));
-  const shown = ends.find((bytes) => textOf(bytes) !== undefined) ?? head;
+  const shown = ends.find((bytes) => decodeUtf8(bytes) !== undefined) ?? head;
   return `${format(shown)}… (${(length - shown.length).toLocaleString('en')} more bytes)`;
 }

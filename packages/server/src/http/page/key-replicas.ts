@@ -2,7 +2,7 @@
 import type { KeyReplicas, Replica } from '@torc/dashboard/model';
 import { UNSHARDED_CLASS } from '../../status.ts';
 
-export function replicasOf(lines: readonly string[]): KeyReplicas {
+export function parseKeyReplicas(lines: readonly string[]): KeyReplicas {
   const find = (pattern: RegExp): string[] => lines.flatMap((line) => pattern.exec(line)?.slice(1) ?? []);
   const [slot, position] = find(/^key: .*, slot (\d+), position (0x[\da-f]+)$/);
   const [partition, placementClass] = find(/^partition: (\d+) of class ([^,]+),/);
@@ -20,12 +20,12 @@ function onlyReplica(versions: readonly string[]): Replica {
 
 function ringReplicas(lines: readonly string[]): Replica[] {
   const leader = lines.flatMap((line) => /^leader: ([^\s,]+)(?:,|$)/.exec(line)?.[1] ?? [])[0];
-  const seats = lines.flatMap((line) => {
+  const replicas = lines.flatMap((line) => {
     const [, node, held = ''] = /^seat \d+: ([^\s,]+).*?, (?:votes|filling|down): (.*)$/.exec(line) ?? [];
     return node === undefined ? [] : [{ node, held, isKnown: !/^(did not answer|cannot be read)/.test(held) }];
   });
-  const leading = seats.find(({ node, isKnown }) => node === leader && isKnown);
-  return seats.map(({ node, held, isKnown }) => ({
+  const leading = replicas.find(({ node, isKnown }) => node === leader && isKnown);
+  return replicas.map(({ node, held, isKnown }) => ({
     node,
     isLeader: node === leading?.node,
     match: !isKnown || leading === undefined ? 'unknown' : held === leading.held ? 'same' : 'differs',

@@ -1,28 +1,33 @@
 /** Derives the state of the ring from its members' reports, with the same rules as `torc status`. */
 import { groupBy } from '@torc/base/group-by';
 import type { Load, NodeState, NodeView, Overview } from '@torc/dashboard/model';
-import type { NoReport } from '@torc/node/peers/peer-reports';
-import { type AskedStatus, type ClusterView, type Ring, withLeaders } from '../../health/cluster-view.ts';
-import { lagOf, pendingOf } from '../../health/pending.ts';
-import { aloneProblems, problemsOf } from '../../health/problems.ts';
-import { orderText } from '../../join/order-text.ts';
+import type { NoReportReason } from '@torc/node/peers/peer-reports';
+import {
+  type PolledStatus,
+  type ClusterView,
+  type ReportedRing,
+  mergeReportedLeaders,
+} from '../../health/cluster-view.ts';
+import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
+import { standaloneProblems, ringProblems } from '../../health/problems.ts';
+import { membershipChangeText } from '../../join/change-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { headlineOf } from './headline.ts';
-import type { Survey } from './survey.ts';
+import type { CollectedReports } from './collect-reports.ts';
 import { type Backlog, TaskTracker } from './task-tracker.ts';
 
 /** A larger ring is drawn from a sample of its partitions. */
 const MAX_DRAWN_PARTITIONS = 512;
 
 /** A member of an older release counts as up, although it has no figures. */
-const STATES: Readonly<Record<NoReport, NodeState>> = {
+const STATES: Readonly<Record<NoReportReason, NodeState>> = {
   unreachable: 'down',
   'timed-out': 'not responding',
   starting: 'starting',
   unsupported: 'up',
 };
 
-type Member = Ring['members'][number];
+type Member = ReportedRing['members'][number];
 
 export class OverviewBuilder {
   readonly #tasks = new TaskTracker();
@@ -30,26 +35,27 @@ export class OverviewBuilder {
   #leaderlessSinceMs: number | undefined;
 
   /** `survey` must have details, and `own` is the status in this node's report. */
-  build(survey: Survey, own: AskedStatus, loads: ReadonlyMap<string, Load>): Overview {
+  build(survey: CollectedReports, own: PolledStatus, loads: ReadonlyMap<string, Load>): Overview {
     const { self, missing } = survey;
     const { timeMs = 0, version, ring, changes = [] } = own;
     if (ring === undefined) return { timeMs, self, version, ...standalone(self, own, loads) };
     const view = viewOf(survey, ring);
-    const { classes } = withLeaders(view);
+    const { classes } = mergeReportedLeaders(view);
     const down = new Set(
       ring.members.filter(({ node }) => missing.get(node) === 'unreachable').map(({ actor }) => actor),
     );
     const led = classes.flatMap(({ leaders = [] }) => leaders).filter((leader) => !down.has(leader));
     const nodes = nodeViews(survey, view, led, loads);
     const tasks = this.#tasks.track(timeMs, backlogsOf(survey, own, view));
-    this.#leaderlessSinceMs = pendingOf(view).leaderless > 0 ? (this.#leaderlessSinceMs ?? timeMs) : undefined;
+    this.#leaderlessSinceMs =
+      replicationBacklogOf(view).leaderless > 0 ? (this.#leaderlessSinceMs ?? timeMs) : undefined;
     // The headline has its own words for the members that are down or starting.
     const members = ring.members.filter(({ node }) => view.answers.has(node));
     const headline = headlineOf({
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
-      problems: problemsOf({ ...view, ring: { ...ring, members } }),
+      problems: ringProblems({ ...view, ring: { ...ring, members } }),
       changes: tasks.slice(0, changes.length),
       unchecked: [...missing.keys()].filter((node) => missing.get(node) === 'unsupported'),
     });
@@ -63,13 +69,13 @@ export class OverviewBuilder {
 
 function standalone(
   name: string,
-  own: AskedStatus,
+  own: PolledStatus,
   loads: ReadonlyMap<string, Load>,
 ): Omit<Overview, 'timeMs' | 'self' | 'version'> {
   const counts = { replicas: 1, leads: 1, silentMs: 0, missedWrites: 0 };
   const nodes: NodeView[] = [{ name, location: '', state: 'up', ...counts, load: loads.get(name) ?? null }];
   return {
-    headline: headlineOf({ nodes, problems: aloneProblems(own) }),
+    headline: headlineOf({ nodes, problems: standaloneProblems(own) }),
     nodes,
     partitions: 0,
     leaders: [0],
@@ -79,7 +85,7 @@ function standalone(
 
 /** `led` has the id of the leader of each partition that has one. */
 function nodeViews(
-  { missing }: Survey,
+  { missing }: CollectedReports,
   view: ClusterView,
   led: readonly number[],
   loads: ReadonlyMap<string, Load>,
@@ -99,14 +105,14 @@ function nodeViews(
       replicas: member.seats,
       leads: byLeader.get(member.actor)?.length ?? 0,
       silentMs: member.gossip?.silentMs ?? 0,
-      missedWrites: lagOf(name, view).writes,
+      missedWrites: replicationLagOf(name, view).writes,
       load: loads.get(name) ?? null,
     };
   });
 }
 
-function viewOf({ reports, missing }: Survey, ring: Ring): ClusterView {
-  const answers = new Map<string, AskedStatus | AskError>();
+function viewOf({ reports, missing }: CollectedReports, ring: ReportedRing): ClusterView {
+  const answers = new Map<string, PolledStatus | AskError>();
   for (const [node, { details }] of reports) if (details !== undefined) answers.set(node, details.status);
   for (const [node, why] of missing) if (why === 'timed-out') answers.set(node, new AskError('a request timed out'));
   return { ring, places: {}, answers };
@@ -118,16 +124,16 @@ function stateOf({ node, state, fillingSeats, dcState, quiescedUntilMs }: Member
   if (state === 'leaving') return state;
   if (standing === 'suspect' || fillingSeats > 0) return 'rebuilding';
   if (standing !== 'sound') return 'starting';
-  if (lagOf(node, view).replicas > 0) return 'catching up';
+  if (replicationLagOf(node, view).replicas > 0) return 'catching up';
   if (dcState !== undefined) return 'out of service';
   return quiescedUntilMs === undefined ? 'up' : 'quiesced';
 }
 
 /** The membership changes come first. */
-function backlogsOf({ reports }: Survey, { changes = [] }: AskedStatus, view: ClusterView): Backlog[] {
+function backlogsOf({ reports }: CollectedReports, { changes = [] }: PolledStatus, view: ClusterView): Backlog[] {
   const { members, moves } = view.ring;
   const moving = changes.map((change) => ({
-    title: `Change ${change.id} (${orderText(change)})`,
+    title: `Change ${change.id} (${membershipChangeText(change)})`,
     unit: 'replicas',
     left: change.replicasLeft,
     start: { total: change.replicas, timeMs: change.beganMs },
@@ -136,7 +142,7 @@ function backlogsOf({ reports }: Survey, { changes = [] }: AskedStatus, view: Cl
   const backlog = (title: string, unit: string, left: number, waitsFor: string | null = null): Backlog[] =>
     left === 0 ? [] : [{ title, unit, left, waitsFor }];
   const repairs = [...reports.values()].reduce((sum, { details }) => sum + (details?.queuedRepairs ?? 0), 0);
-  const { hints, leaderless } = pendingOf(view);
+  const { hints, leaderless } = replicationBacklogOf(view);
   const copying = [
     ...backlog('Moving replicas', 'replicas', moves?.underWay ?? 0),
     ...members
@@ -144,7 +150,7 @@ function backlogsOf({ reports }: Survey, { changes = [] }: AskedStatus, view: Cl
       .flatMap(({ node, fillingSeats }) =>
         fillingSeats > 0
           ? backlog(`Rebuilding ${node}`, 'replicas', fillingSeats)
-          : backlog(`Catching up ${node}`, 'replicas', lagOf(node, view).replicas),
+          : backlog(`Catching up ${node}`, 'replicas', replicationLagOf(node, view).replicas),
       ),
   ];
   return [
@@ -155,16 +161,18 @@ function backlogsOf({ reports }: Survey, { changes = [] }: AskedStatus, view: Cl
   ];
 }
 
-function countWithoutMajority({ classes }: Ring, down: ReadonlySet<number>): number {
+function countWithoutMajority({ classes }: ReportedRing, down: ReadonlySet<number>): number {
   if (down.size === 0) return 0;
   // A negative id marks a replica that is being rebuilt, which cannot vote. It counts towards the total unless it is
   // an additional one, which a move is creating.
-  const hasMajority = (replicas: readonly number[], copies: number): boolean => {
+  const hasMajority = (replicas: readonly number[], replicaCount: number): boolean => {
     const complete = replicas.filter((actor) => actor > 0);
-    const voters = Math.max(complete.length, Math.min(copies, replicas.length));
+    const voters = Math.max(complete.length, Math.min(replicaCount, replicas.length));
     return 2 * complete.filter((actor) => !down.has(actor)).length > voters;
   };
-  return classes.flatMap(({ seats, copies }) => seats.filter((replicas) => !hasMajority(replicas, copies))).length;
+  return classes.flatMap(({ seats, copies: replicaCount }) =>
+    seats.filter((replicas) => !hasMajority(replicas, replicaCount)),
+  ).length;
 }
 
 function sampled(leaders: readonly number[]): number[] {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { gzipSync } from 'node:zlib';
-import { SAFE_HEADERS } from '../responses.ts';
+import { SECURITY_HEADERS } from '../responses.ts';
 
 /** The page may load its own files and call its own node. It can neither turn text into markup nor be framed. */
 const CONTENT_SECURITY_POLICY = [
@@ -40,7 +40,7 @@ export class PageFiles {
     });
     const { text, gzipped, etag } = (await this.#contents).get(name) as Content;
     const headers = {
-      ...SAFE_HEADERS,
+      ...SECURITY_HEADERS,
       'content-type': `${type}; charset=utf-8`,
       'content-security-policy': CONTENT_SECURITY_POLICY,
       // Browsers may keep the files, but must check them, because the node may have been upgraded.

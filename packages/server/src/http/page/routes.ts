@@ -4,17 +4,17 @@
  */
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { Rights } from '@torc/commands/acl/rights';
-import { type Access, KEY_TYPES } from '@torc/dashboard/model';
+import { type SignInPolicy, KEY_TYPES } from '@torc/dashboard/model';
 import { z } from 'zod';
-import { cellBytes } from '../../shown-bytes.ts';
+import { parseCell } from '../../bytes-text.ts';
 import type { Caller } from '../caller.ts';
 import type { HttpApp, HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import { jsonResponse } from '../responses.ts';
 import { rightsOf, streamFeed } from './event-stream.ts';
-import { Feed } from './feed.ts';
-import { keyPage, valuePage } from './key-browser.ts';
-import { replicasOf } from './key-replicas.ts';
+import { StatusFeed } from './status-feed.ts';
+import { readKeyPage, readValuePage } from './key-browser.ts';
+import { parseKeyReplicas } from './key-replicas.ts';
 import { PAGE_FILES, PageFiles } from './page-files.ts';
 
 const db = z.int().min(0);
@@ -26,9 +26,9 @@ const KEY_NAME = z.object({ db, key: z.string() });
 const VALUE_QUERY = z.object({ db, key: z.string(), cursor });
 const KEY_QUERY = z.object({ db, pattern: z.string(), type: z.enum(KEY_TYPES).nullable(), cursor });
 
-export function mountPage(app: HttpApp, { info, closing }: HttpContext): void {
+export function addLivePageRoutes(app: HttpApp, { info, closing }: HttpContext): void {
   const files = new PageFiles();
-  const feed = new Feed(info, closing);
+  const feed = new StatusFeed(info, closing);
   for (const file of PAGE_FILES) app.get(file.path, ({ env }) => files.response(file, env.incoming.headers));
 
   // Without credentials this succeeds even if the node needs a password, so that the page can ask for one.
@@ -37,7 +37,7 @@ export function mountPage(app: HttpApp, { info, closing }: HttpContext): void {
     const { users } = info.access;
     const { isOn, isNopass } = users.default.user;
     const signIn = users.isUnused ? 'none' : isOn && isNopass ? 'optional' : 'required';
-    return jsonResponse(JSON.stringify({ signIn } satisfies Access));
+    return jsonResponse(JSON.stringify({ signIn } satisfies SignInPolicy));
   });
 
   app.get('/page/feed', async ({ env }) => {
@@ -58,11 +58,11 @@ export function mountPage(app: HttpApp, { info, closing }: HttpContext): void {
       return jsonResponse(JSON.stringify(await answer(caller, rights, body)));
     });
   };
-  query('/page/keys', KEY_QUERY, keyPage);
-  query('/page/value', VALUE_QUERY, valuePage);
+  query('/page/keys', KEY_QUERY, readKeyPage);
+  query('/page/value', VALUE_QUERY, readValuePage);
   query('/page/replicas', KEY_NAME, async (caller, _, { db, key }) => {
-    const lines = (await caller.run(['TORC.EXPLAIN', cellBytes(key)], { db })) as Uint8Array[];
-    return replicasOf(lines.map((line) => Buffer.from(line).toString()));
+    const lines = (await caller.run(['TORC.EXPLAIN', parseCell(key)], { db })) as Uint8Array[];
+    return parseKeyReplicas(lines.map((line) => Buffer.from(line).toString()));
   });
 }
 

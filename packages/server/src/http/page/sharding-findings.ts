@@ -1,17 +1,17 @@
 /** Lists the recorded uses that sharding would affect, without the keys that a user may not see. */
 import type { Rights } from '@torc/commands/acl/rights';
 import type { ShardingFinding } from '@torc/dashboard/model';
-import { unshardedUses } from '@torc/node/admin/database-api';
-import type { Use } from '@torc/node/databases/use-record';
+import { unshardedDatabaseUsage } from '@torc/node/admin/database-api';
+import type { UsageExample } from '@torc/node/databases/usage-record';
 import type { TorcNode } from '@torc/node/node';
 
 export function shardingFindingsFor(rights: Rights, node: TorcNode): ShardingFinding[] | null {
   if (!rights.allows('torc.db|list')) return null;
-  const finding = (db: number, effect: ShardingFinding['effect'], use: Use | null): ShardingFinding[] => {
+  const finding = (db: number, effect: ShardingFinding['effect'], use: UsageExample | null): ShardingFinding[] => {
     if (use === null) return [];
     return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
   };
-  const uses = [...unshardedUses(node)];
+  const uses = [...unshardedDatabaseUsage(node)];
   const findings = uses.flatMap(([db, { fails, losesAtomicity }]) => [
     ...finding(db, 'fails', fails),
     ...finding(db, 'loses-atomicity', losesAtomicity),

@@ -7,56 +7,56 @@ import { DiskError } from '@torc/base/errors';
 const PAGE_BYTES = 16 * 1024;
 
 /** The capacity shared by all files of a disk. */
-export class Room {
-  readonly #mostPages: number;
+export class DiskCapacity {
+  readonly #maxPages: number;
   #pages = 0;
 
   constructor(capacityBytes: number) {
-    this.#mostPages = Math.floor(capacityBytes / PAGE_BYTES);
+    this.#maxPages = Math.floor(capacityBytes / PAGE_BYTES);
   }
 
   get freeBytes(): number {
-    return (this.#mostPages - this.#pages) * PAGE_BYTES;
+    return (this.#maxPages - this.#pages) * PAGE_BYTES;
   }
 
   /** Counts one more page against the disk's capacity. Returns `false` if the disk is full. */
-  take(): boolean {
-    if (this.#pages >= this.#mostPages) return false;
+  allocatePage(): boolean {
+    if (this.#pages >= this.#maxPages) return false;
     this.#pages += 1;
     return true;
   }
 
-  give(pages: number): void {
+  freePages(pages: number): void {
     this.#pages -= pages;
   }
 }
 
 export class Inode {
-  readonly #room: Room;
+  readonly #capacity: DiskCapacity;
   #pages: (Uint8Array | undefined)[] = [];
   #sizeBytes = 0;
   /** The number of hard links to this file. */
-  #names = 0;
+  #linkCount = 0;
   #openFiles = 0;
 
-  constructor(room: Room) {
-    this.#room = room;
+  constructor(capacity: DiskCapacity) {
+    this.#capacity = capacity;
   }
 
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
 
-  get nameCount(): number {
-    return this.#names;
+  get linkCount(): number {
+    return this.#linkCount;
   }
 
-  named(): void {
-    this.#names += 1;
+  addLink(): void {
+    this.#linkCount += 1;
   }
 
-  unnamed(): void {
-    this.#names -= 1;
+  removeLink(): void {
+    this.#linkCount -= 1;
     this.#dropUnused();
   }
 
@@ -70,7 +70,7 @@ export class Inode {
   }
 
   #dropUnused(): void {
-    if (this.#names + this.#openFiles === 0) this.#cut(0);
+    if (this.#linkCount + this.#openFiles === 0) this.#shrink(0);
   }
 
   read(into: Uint8Array, start: number, length: number, position: number): number {
@@ -105,14 +105,14 @@ export class Inode {
   }
 
   truncate(sizeBytes: number): void {
-    if (sizeBytes < this.#sizeBytes) this.#cut(sizeBytes);
+    if (sizeBytes < this.#sizeBytes) this.#shrink(sizeBytes);
     this.#sizeBytes = sizeBytes;
   }
 
   #writable(index: number): Uint8Array | undefined {
     const page = this.#pages[index];
     if (page !== undefined) return page;
-    if (!this.#room.take()) return undefined;
+    if (!this.#capacity.allocatePage()) return undefined;
     while (this.#pages.length < index) this.#pages.push(undefined);
     const fresh = new Uint8Array(PAGE_BYTES);
     this.#pages[index] = fresh;
@@ -120,10 +120,10 @@ export class Inode {
   }
 
   /** Clears the bytes beyond the new end, so that they read as zeros if the file grows again. */
-  #cut(sizeBytes: number): void {
+  #shrink(sizeBytes: number): void {
     const whole = Math.ceil(sizeBytes / PAGE_BYTES);
     const gone = this.#pages.splice(whole).filter((page) => page !== undefined).length;
-    this.#room.give(gone);
+    this.#capacity.freePages(gone);
     const within = sizeBytes % PAGE_BYTES;
     if (within > 0) this.#pages[whole - 1]?.fill(0, within);
   }

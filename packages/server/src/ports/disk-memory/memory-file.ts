@@ -10,7 +10,7 @@ export class MemoryFile implements DiskFile {
   readonly path: string;
   readonly #inode: Inode;
   #isClosed = false;
-  #underWay = 0;
+  #pendingCalls = 0;
 
   constructor(path: string, inode: Inode) {
     this.path = path;
@@ -19,46 +19,46 @@ export class MemoryFile implements DiskFile {
   }
 
   sizeBytes(): number {
-    this.#needOpen();
+    this.#requireOpen();
     return this.#inode.sizeBytes;
   }
 
-  nameCount(): number {
-    this.#needOpen();
-    return this.#inode.nameCount;
+  linkCount(): number {
+    this.#requireOpen();
+    return this.#inode.linkCount;
   }
 
   readNow(into: Uint8Array, start: number, length: number, position: number): number {
-    this.#needRange(into, start, length, position, 0);
+    this.#requireRange(into, start, length, position, 0);
     return this.#inode.read(into, start, length, position);
   }
 
   readLater(into: Uint8Array, start: number, length: number, position: number): Promise<number> {
-    this.#needRange(into, start, length, position, 0);
+    this.#requireRange(into, start, length, position, 0);
     return this.#later(() => this.#inode.read(into, start, length, position));
   }
 
   writeNow(from: Uint8Array, start: number, length: number, position: number): number {
-    this.#needRange(from, start, length, position, 1);
+    this.#requireRange(from, start, length, position, 1);
     return this.#inode.write(this.path, from, start, length, position);
   }
 
   writeLater(from: Uint8Array, start: number, length: number, position: number): Promise<number> {
-    this.#needRange(from, start, length, position, 1);
+    this.#requireRange(from, start, length, position, 1);
     return this.#later(() => this.#inode.write(this.path, from, start, length, position));
   }
 
   syncNow(): void {
-    this.#needOpen();
+    this.#requireOpen();
   }
 
   syncLater(): Promise<void> {
-    this.#needOpen();
+    this.#requireOpen();
     return this.#later(() => undefined);
   }
 
   truncate(sizeBytes: number): void {
-    this.#needOpen();
+    this.#requireOpen();
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
       throw new InvariantError(`cannot truncate to ${sizeBytes} bytes`);
     this.#inode.truncate(sizeBytes);
@@ -67,11 +67,11 @@ export class MemoryFile implements DiskFile {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#underWay === 0) this.#inode.closed();
+    if (this.#pendingCalls === 0) this.#inode.closed();
   }
 
   #later<T>(work: () => T): Promise<T> {
-    this.#underWay += 1;
+    this.#pendingCalls += 1;
     return new Promise((resolve, reject) => {
       setImmediate(() => {
         try {
@@ -79,20 +79,20 @@ export class MemoryFile implements DiskFile {
         } catch (error) {
           reject(error);
         } finally {
-          this.#underWay -= 1;
-          if (this.#isClosed && this.#underWay === 0) this.#inode.closed();
+          this.#pendingCalls -= 1;
+          if (this.#isClosed && this.#pendingCalls === 0) this.#inode.closed();
         }
       });
     });
   }
 
-  #needOpen(): void {
+  #requireOpen(): void {
     if (this.#isClosed) throw new InvariantError(`${this.path}: used after close`);
   }
 
-  #needRange(buffer: Uint8Array, start: number, length: number, position: number, least: number): void {
-    this.#needOpen();
-    const isInside = start >= 0 && length >= least && start + length <= buffer.length;
+  #requireRange(buffer: Uint8Array, start: number, length: number, position: number, minLength: number): void {
+    this.#requireOpen();
+    const isInside = start >= 0 && length >= minLength && start + length <= buffer.length;
     if (isInside && Number.isSafeInteger(position) && position >= 0) return;
     throw new InvariantError(
       `${this.path}: invalid range: ${length} bytes at offset ${start} of a ${buffer.length}-byte buffer, at file position ${position}`,

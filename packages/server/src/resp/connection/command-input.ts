@@ -7,7 +7,7 @@
  */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { copyBytes } from '@torc/base/bytes';
-import { MORE, RespDecoder, type Progress } from '@torc/wire/resp/decoder';
+import { NEED_MORE, RespDecoder, type DecodeResult } from '@torc/wire/resp/decoder';
 import type { RespLimits } from '@torc/wire/resp/limits';
 
 /**
@@ -17,7 +17,7 @@ import type { RespLimits } from '@torc/wire/resp/limits';
 const FIRST_PIECE_BYTES = 4 * 1024;
 const LARGEST_PIECE_BYTES = 64 * 1024;
 
-interface Piece {
+interface Chunk {
   readonly bytes: Uint8Array;
   end: number;
 }
@@ -26,12 +26,12 @@ export class CommandInput {
   readonly decoder: RespDecoder;
   /** The number of received bytes that are queued here and have not been passed to the decoder yet. */
   waitingBytes = 0;
-  #pieces: Piece[] = [];
+  #chunks: Chunk[] = [];
   /**
    * The input chunk that was most recently passed to the decoder. The decoder may still refer to the bytes of this
    * chunk.
    */
-  #fed: Piece | undefined;
+  #fed: Chunk | undefined;
   readonly #pool: BufferPool;
   readonly #onMove: () => void;
 
@@ -55,11 +55,11 @@ export class CommandInput {
 
   /** Buffers a copy of the first `length` bytes of a chunk. */
   add(chunk: Uint8Array, length: number): void {
-    let piece = this.#pieces.at(-1);
+    let piece = this.#chunks.at(-1);
     if (piece === undefined || piece.bytes.length - piece.end < length) {
       const usual = Math.min(Math.max(this.waitingBytes, FIRST_PIECE_BYTES), LARGEST_PIECE_BYTES);
       piece = { bytes: this.#pool.take(Math.max(length, usual)), end: 0 };
-      this.#pieces.push(piece);
+      this.#chunks.push(piece);
     }
     copyBytes(chunk, 0, length, piece.bytes, piece.end);
     piece.end += length;
@@ -67,10 +67,10 @@ export class CommandInput {
   }
 
   /** Decodes the next command. When the decoder runs out of input, it is fed the chunks that were buffered here. */
-  next(): Progress {
+  next(): DecodeResult {
     let progress = this.decoder.next();
-    while (progress === MORE && this.waitingBytes > 0) {
-      const piece = this.#pieces.shift() as Piece;
+    while (progress === NEED_MORE && this.waitingBytes > 0) {
+      const piece = this.#chunks.shift() as Chunk;
       this.waitingBytes -= piece.end;
       this.#onMove();
       this.keep();
@@ -95,7 +95,7 @@ export class CommandInput {
   /** Discards all input. */
   drop(): void {
     this.decoder.drop();
-    this.#pieces = [];
+    this.#chunks = [];
     this.#fed = undefined;
     this.waitingBytes = 0;
   }

@@ -3,13 +3,13 @@ import type { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { ClientCut } from '../../admin/clients/client-cut.ts';
+import type { ClientEviction } from '../../admin/clients/client-eviction.ts';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { Connection } from '../connection.ts';
-import type { Inboxes } from '../pubsub/inboxes.ts';
+import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
-import type { BufferHolder, HeldMemory } from './held-memory.ts';
-import type { LatencyBudget } from './late-commands.ts';
+import type { BufferOwner, BufferMemoryLimit } from './buffer-memory-limit.ts';
+import type { LatencyBudget } from './load-shedder.ts';
 
 export interface ConnectionHost {
   readonly clock: Clock;
@@ -17,20 +17,20 @@ export interface ConnectionHost {
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool;
   /**
-   * The memory that all connections use for incomplete commands and transactions. `unsent` likewise tracks the memory
-   * of unread replies.
+   * The memory that all connections use for incomplete commands and transactions. `outputMemory` likewise tracks the
+   * memory of unread replies.
    */
-  readonly unfinished: HeldMemory<BufferHolder>;
-  readonly unsent: HeldMemory<BufferHolder>;
-  readonly inboxes: Inboxes;
+  readonly inputMemory: BufferMemoryLimit<BufferOwner>;
+  readonly outputMemory: BufferMemoryLimit<BufferOwner>;
+  readonly inboxes: SubscriberInboxes;
   /** Maximum bytes of commands that one connection buffers while its replies are unread. */
-  readonly mostWaitingBytes: number;
+  readonly maxWaitingBytes: number;
   /** The limit on how long a command may be queued before it is rejected. If undefined, there is no limit. */
   readonly budget: LatencyBudget | undefined;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
   /** Reports that a connection is being closed because of its memory use. */
-  onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void;
+  onEvicted(connection: Connection, why: ClientEviction['why'], heldBytes: number): void;
   /** Closes a connection whose input buffer is full and whose client has read nothing for a while. */
   stalled(connection: Connection): void;
   /**
@@ -39,7 +39,7 @@ export interface ConnectionHost {
    */
   sendLater(connection: Connection): void;
   /** Registers a connection whose replies wait for a write batch, to be notified when a batch commits or fails. */
-  waits(connection: Connection): void;
+  waitForCommit(connection: Connection): void;
   /**
    * Registers a suspended connection, to be resumed in a later event-loop turn after a write batch commits or fails.
    */
@@ -50,7 +50,7 @@ export interface ConnectionHost {
    * that have not.
    */
   parkedForTurn(connection: Connection, hadShare: boolean): void;
-  gone(connection: Connection): void;
+  onClosed(connection: Connection): void;
   /**
    * Adjusts the server's count of commands that are waiting for other nodes or the disk. `more` is negative when
    * commands finish.

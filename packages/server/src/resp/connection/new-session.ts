@@ -3,10 +3,10 @@ import { Session } from '@torc/commands/session';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
-import { addressOf } from '../../net/socket-addresses.ts';
+import { remoteAddressOf } from '../../net/socket-addresses.ts';
 
 export function newSession(reply: ReplyBuffer, id: number, socket: ClientSocket, info: ServerInfo): Session {
-  const session = new Session(reply, id, () => addressOf(socket));
+  const session = new Session(reply, id, () => remoteAddressOf(socket));
   session.openedMs = info.clock.monotonicMs();
   session.lastInputMs = session.openedMs;
   useDefaultLevels(session, info);

@@ -9,11 +9,11 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import { writeNow } from '../../net/write-now.ts';
 import type { Connection } from '../connection.ts';
-import { abandonedReply } from '@torc/commands/errors';
-import type { Inbox, InboxOutput } from '../pubsub/inbox.ts';
+import { leadershipLostError } from '@torc/commands/errors';
+import type { SubscriberInbox, InboxOutput } from '../pubsub/inbox.ts';
 import type { ConnectionHost } from './connection-host.ts';
-import { type BufferHolder, HeldShare } from './held-memory.ts';
-import { HeldReplies } from './held-replies.ts';
+import { type BufferOwner, BufferUsage } from './buffer-memory-limit.ts';
+import { UncommittedReplies } from './uncommitted-replies.ts';
 
 const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
 
@@ -31,13 +31,13 @@ export class ReplyOutput implements InboxOutput {
   readonly reply: ReplyBuffer = new ReplyBuffer();
   /** Whether the client is reading too slowly, so that replies must wait until the socket drains. */
   isBlocked = false;
-  readonly held: HeldReplies = new HeldReplies();
+  readonly held: UncommittedReplies = new UncommittedReplies();
   /** Present once the connection has subscribed. */
-  inbox: Inbox | undefined;
+  inbox: SubscriberInbox | undefined;
   readonly #host: ConnectionHost;
   readonly #socket: ClientSocket;
   readonly #connection: Connection;
-  readonly #unsent: HeldShare<BufferHolder>;
+  readonly #unsent: BufferUsage<BufferOwner>;
   #published: CommitQueue | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
@@ -46,7 +46,7 @@ export class ReplyOutput implements InboxOutput {
     this.#host = host;
     this.#socket = socket;
     this.#connection = connection;
-    this.#unsent = new HeldShare(host.unsent, connection);
+    this.#unsent = new BufferUsage(host.outputMemory, connection);
   }
 
   /** Whether any reply is waiting for a write batch to become durable. */
@@ -80,7 +80,7 @@ export class ReplyOutput implements InboxOutput {
     this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, call.replyBegin, replies, isRead);
     // If any reply is waiting for a write batch, ask the server to notify this connection of the commit. This cannot
     // wait until the end of the event-loop turn, because the batch may commit before then.
-    if (this.held.any) this.#host.waits(this.#connection);
+    if (this.held.any) this.#host.waitForCommit(this.#connection);
   }
 
   /** Takes the messages from the session's outbox, and publishes them when the replies so far are released. */
@@ -112,7 +112,7 @@ export class ReplyOutput implements InboxOutput {
     this.inbox?.wake();
     this.reply.end = voided.from;
     for (let left = voided.replies; left > 0; left -= 1) {
-      this.reply.error(isAbove ? abandonedReply(this.held.wasRead(left)) : DISK_FULL);
+      this.reply.error(isAbove ? leadershipLostError(this.held.wasRead(left)) : DISK_FULL);
     }
     this.#connection.call.replyBegin = this.reply.end;
     return true;
@@ -120,7 +120,7 @@ export class ReplyOutput implements InboxOutput {
 
   /** Writes to the socket the replies that no longer wait for a commit. */
   send(): void {
-    const bytes = this.held.freeBytes(this.reply.end);
+    const bytes = this.held.sendableBytes(this.reply.end);
     if (bytes === 0) return;
     const socket = this.#socket;
     const sentBytes = writeNow(socket, this.reply.bytes, bytes);
@@ -133,7 +133,7 @@ export class ReplyOutput implements InboxOutput {
     this.held.shift(bytes);
     this.#connection.call.replyBegin -= bytes;
     this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
-    if (isLent || this.#unsent.bytes > 0) this.count(!isLent);
+    if (isLent || this.#unsent.bytes > 0) this.reportUsage(!isLent);
   }
 
   /** Creates the connection's inbox, and returns the subscriber that fills it. */
@@ -170,31 +170,31 @@ export class ReplyOutput implements InboxOutput {
   }
 
   disconnect(heldBytes: number): void {
-    this.#host.onCut(this.#connection, 'not-reading', heldBytes);
+    this.#host.onEvicted(this.#connection, 'not-reading', heldBytes);
     this.#socket.destroy();
   }
 
   /** Called when the socket has drained. */
   drained(): void {
     this.isBlocked = false;
-    this.reply.returned();
-    this.count(true);
+    this.reply.releaseLentBuffers();
+    this.reportUsage(true);
     this.inbox?.wake();
   }
 
   /**
-   * Reports the size of this connection's unread replies to the server's memory accounting. `moved` is true if the
-   * client has just read some of them.
+   * Reports the size of this connection's unread replies to the server's memory accounting. `madeProgress` is true if
+   * the client has just read some of them.
    */
-  count(moved: boolean): void {
-    this.#unsent.set(this.#connection.unsentBytes, moved);
+  reportUsage(madeProgress: boolean): void {
+    this.#unsent.set(this.#connection.unsentBytes, madeProgress);
   }
 
   /**
    * Removes this connection's unread replies from the server's memory accounting. Called when the connection closes.
    */
   drop(): void {
-    this.reply.returned();
+    this.reply.releaseLentBuffers();
     this.#unsent.set(0, false);
   }
 }

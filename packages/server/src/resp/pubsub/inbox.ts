@@ -23,7 +23,7 @@ const WRITE_BYTES = 128 * 1024;
 /** The output of a subscriber's connection. */
 export interface InboxOutput {
   readonly reply: ReplyBuffer;
-  /** Whether the socket takes no more messages. The connection calls `Inbox.wake` when that ends. */
+  /** Whether the socket takes no more messages. The connection calls `SubscriberInbox.wake` when that ends. */
   readonly isFull: boolean;
   /** Sends the reply buffer, as far as its replies do not wait for a commit. */
   flush(): void;
@@ -36,14 +36,14 @@ export interface InboxOutput {
 export interface InboxHost {
   readonly clock: Clock;
   /** Schedules a call of `send` for the end of the event-loop turn. */
-  schedule(inbox: Inbox): void;
+  schedule(inbox: SubscriberInbox): void;
   /** Counts a chunk against the server's memory limit, until as many calls of `release` have followed. */
   retain(chunk: Uint8Array): void;
   release(chunk: Uint8Array): void;
-  onCut(): void;
+  onEvicted(): void;
 }
 
-export class Inbox {
+export class SubscriberInbox {
   /** Whether the inbox is on the host's list for the end of this turn. */
   isScheduled = false;
   readonly #host: InboxHost;
@@ -107,9 +107,9 @@ export class Inbox {
   }
 
   /** Disconnects the subscriber to free the memory of its messages. */
-  cut(): void {
+  evict(): void {
     if (this.#isClosed) return;
-    this.#host.onCut();
+    this.#host.onEvicted();
     this.#output.disconnect(this.bytes);
     this.close();
   }
@@ -155,9 +155,9 @@ export class Inbox {
     const { hardBytes, softBytes, softMs } = SUBSCRIBER_LIMITS;
     this.#chunks.push(chunk);
     this.#chunkBytes += chunk.length;
-    if (this.#chunkBytes > softBytes) this.#softTimer ??= this.#host.clock.setTimer(softMs, () => this.cut());
+    if (this.#chunkBytes > softBytes) this.#softTimer ??= this.#host.clock.setTimer(softMs, () => this.evict());
     this.#host.retain(chunk);
-    if (this.#chunkBytes > hardBytes) this.cut();
+    if (this.#chunkBytes > hardBytes) this.evict();
   }
 
   #release(chunk: Uint8Array): void {

@@ -4,44 +4,44 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
-import { Frames } from './frames.ts';
-import { Inbox, type InboxHost, type InboxOutput } from './inbox.ts';
+import { MessageEncoder } from './message-encoder.ts';
+import { SubscriberInbox, type InboxHost, type InboxOutput } from './inbox.ts';
 
-export class Inboxes implements InboxHost {
+export class SubscriberInboxes implements InboxHost {
   readonly clock: Clock;
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   /** The memory of the queued chunks. A chunk that several subscribers share counts once. */
   bytes = 0;
   /** The number of subscribers that were disconnected for reading too slowly. */
-  cutOff = 0;
-  readonly #all = new Set<Inbox>();
+  evictions = 0;
+  readonly #all = new Set<SubscriberInbox>();
   readonly #references = new Map<Uint8Array, number>();
-  readonly #frames = new Frames();
-  #scheduled: Inbox[] = [];
+  readonly #encoder = new MessageEncoder();
+  #scheduled: SubscriberInbox[] = [];
 
-  constructor(clock: Clock, mostBytes: number) {
+  constructor(clock: Clock, maxBytes: number) {
     this.clock = clock;
-    this.mostBytes = mostBytes;
+    this.maxBytes = maxBytes;
   }
 
   /** Creates a connection's inbox, and the subscriber that fills it. */
-  open(output: InboxOutput): { readonly inbox: Inbox; readonly subscriber: Subscriber } {
-    const inbox = new Inbox(this, output);
+  open(output: InboxOutput): { readonly inbox: SubscriberInbox; readonly subscriber: Subscriber } {
+    const inbox = new SubscriberInbox(this, output);
     const { reply } = output;
     this.#all.add(inbox);
     const subscriber = new Subscriber((message, pattern) => {
-      inbox.add(this.#frames.of(message, pattern, reply.protocol));
-      if (this.bytes > this.mostBytes) this.#makeRoom();
+      inbox.add(this.#encoder.encode(message, pattern, reply.protocol));
+      if (this.bytes > this.maxBytes) this.#makeRoom();
     });
     return { inbox, subscriber };
   }
 
-  close(inbox: Inbox): void {
+  close(inbox: SubscriberInbox): void {
     inbox.close();
     this.#all.delete(inbox);
   }
 
-  schedule(inbox: Inbox): void {
+  schedule(inbox: SubscriberInbox): void {
     inbox.isScheduled = true;
     if (this.#scheduled.push(inbox) === 1) this.clock.onTurnEnd(this.#send);
   }
@@ -58,14 +58,14 @@ export class Inboxes implements InboxHost {
     else if (this.#references.delete(chunk)) this.bytes -= chunk.length;
   }
 
-  onCut(): void {
-    this.cutOff += 1;
+  onEvicted(): void {
+    this.evictions += 1;
   }
 
   readonly #send = (): void => {
     const scheduled = this.#scheduled;
     this.#scheduled = [];
-    this.#frames.forget();
+    this.#encoder.forget();
     for (const inbox of scheduled) {
       inbox.isScheduled = false;
       inbox.send();
@@ -74,8 +74,8 @@ export class Inboxes implements InboxHost {
 
   #makeRoom(): void {
     for (const inbox of [...this.#all].sort((a, b) => b.bytes - a.bytes)) {
-      if (this.bytes <= this.mostBytes) return;
-      inbox.cut();
+      if (this.bytes <= this.maxBytes) return;
+      inbox.evict();
     }
   }
 }

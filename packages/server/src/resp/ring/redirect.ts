@@ -8,28 +8,28 @@
  *
  * Without `--redirect moved`, only a member that is being removed sends `MOVED` (`drain-redirector.ts`).
  */
-import { positionOf, slotOf } from '@torc/base/position';
+import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';
 import { keyArguments } from '@torc/commands/table/keys';
-import { isNodeRedis, ringFor } from '../../admin/cluster/client-view.ts';
+import { isNodeRedis, ringHostForClient } from '../../admin/cluster/client-addresses.ts';
 import type { AdminCall } from '../../admin/server-info.ts';
-import type { Departure } from './departure.ts';
+import type { DrainRedirector } from './drain-redirector.ts';
 
 /** The `MOVED` error for a command whose keys are in one partition, or `undefined` if it should be forwarded. */
-export function movedReply(call: AdminCall, command: Command, departure: Departure): string | undefined {
+export function movedReply(call: AdminCall, command: Command, departure: DrainRedirector): string | undefined {
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
   if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedis(call.session))) return undefined;
   if (!call.server.clusterEnabled) return undefined;
   const { ring, leaders } = host;
   const [keyAt = 0] = keyArguments(command, args);
-  const position = positionOf(args.bytes, args.starts[keyAt] as number, args.ends[keyAt] as number);
+  const position = ringPositionOf(args.bytes, args.starts[keyAt] as number, args.ends[keyAt] as number);
   if (!isForAll && !departure.redirects(db, position, host)) return undefined;
   const replicas = ring.replicasAt(db, position);
   if (replicas.some(({ actor }) => actor === ring.actor)) return undefined;
   const able = replicas.filter(({ actor, counted }) => counted && !ring.isDown(actor)).map(({ actor }) => actor);
   const leader = leaders.leaderOf(leaders.partitionAt(db, position) ?? 0);
   const to = able.find((actor) => actor === leader) ?? able[0];
-  const place = to === undefined ? undefined : ringFor(call, host).placeOf(ring.nameOf(to));
+  const place = to === undefined ? undefined : ringHostForClient(call, host).placeOf(ring.nameOf(to));
   return place && `MOVED ${slotOf(position)} ${place.host}:${place.respPort}`;
 }

@@ -7,11 +7,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import { torcOnly } from '@torc/testkit/processes/launch';
-import { LedRing } from '../../support/led-ring.ts';
-import { LoneNode } from '../../support/lone-node.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { InProcessRing } from '../../support/in-process-ring.ts';
+import { StandaloneNode } from '../../support/standalone-node.ts';
 import { Coverage } from '../coverage.ts';
-import { newerServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import { rowsOf, SUITES } from './suites.ts';
 
@@ -25,25 +25,25 @@ interface Setup {
   start(): Promise<Servers>;
 }
 
-const REDIS_8 = newerServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 const TINY = { treeSizes: TINY_TREE_SIZES };
 
 const SETUPS: readonly Setup[] = [
-  { name: 'default', protocol: 3, callsEach: 35, start: () => lone({}, false) },
-  { name: 'tiny', protocol: 2, callsEach: 55, start: () => lone(TINY, false) },
-  { name: 'cold', protocol: 3, callsEach: 10, start: () => lone(TINY, true) },
+  { name: 'default', protocol: 3, callsEach: 35, start: () => standalone({}, false) },
+  { name: 'tiny', protocol: 2, callsEach: 55, start: () => standalone(TINY, false) },
+  { name: 'cold', protocol: 3, callsEach: 10, start: () => standalone(TINY, true) },
   { name: 'ring', protocol: 2, callsEach: 10, start: ring },
 ];
 
-async function lone(settings: Partial<typeof TINY>, isCold: boolean): Promise<Servers> {
-  const node = await LoneNode.start(settings);
+async function standalone(settings: Partial<typeof TINY>, isCold: boolean): Promise<Servers> {
+  const node = await StandaloneNode.start(settings);
   const servers = { torcPorts: [node.port], [Symbol.asyncDispose]: () => node[Symbol.asyncDispose]() };
   return isCold ? { ...servers, beforeBatch: () => node.evict() } : servers;
 }
 
 async function ring(): Promise<Servers> {
-  const led = await LedRing.start(TINY);
+  const led = await InProcessRing.start(TINY);
   return { torcPorts: led.nodes.map(({ port }) => port), [Symbol.asyncDispose]: () => led[Symbol.asyncDispose]() };
 }
 
@@ -57,7 +57,7 @@ const suites = SUITES.filter(
 );
 const setups = SETUPS.filter(({ name }) => isSelected('TORC_DIFFERENTIAL_SETUPS', name));
 
-describe('collection commands match redis-server', { skip: torcOnly || redisServerMissing }, () => {
+describe('collection commands match redis-server', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const coverage = new Coverage();
   let redis7: RedisProcess;
   let redis8: RedisProcess | undefined;
@@ -79,18 +79,21 @@ describe('collection commands match redis-server', { skip: torcOnly || redisServ
       for (const suite of suites) {
         const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? setup.callsEach * rowsOf(suite).length);
         const { needsRedis8 = false } = suite;
-        test(`${commands} random ${suite.group} commands give the same results, seed ${seed}`, { skip: needsRedis8 && REDIS_8.missing }, () =>
-          runSuite({
-            ...servers,
-            suite,
-            redisPort: (needsRedis8 ? (redis8 as RedisProcess) : redis7).port,
-            protocol: setup.protocol,
-            seed,
-            stream: SETUPS.indexOf(setup),
-            commands,
-            coverage,
-            comparesEvents: servers.torcPorts.length === 1,
-          }),
+        test(
+          `${commands} random ${suite.group} commands give the same results, seed ${seed}`,
+          { skip: needsRedis8 && REDIS_8.missing },
+          () =>
+            runSuite({
+              ...servers,
+              suite,
+              redisPort: (needsRedis8 ? (redis8 as RedisProcess) : redis7).port,
+              protocol: setup.protocol,
+              seed,
+              stream: SETUPS.indexOf(setup),
+              commands,
+              coverage,
+              comparesEvents: servers.torcPorts.length === 1,
+            }),
         );
       }
     });

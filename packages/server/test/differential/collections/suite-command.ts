@@ -1,38 +1,38 @@
 /** Generates a call of a command on collections from its syntax, with the values that its suite chooses. */
 import type { Command } from '@torc/commands/command';
 import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
-import type { Seeded } from '../random.ts';
-import { Draw, STRING_KEY } from './draw.ts';
+import type { SeededRandom } from '../random.ts';
+import { ArgumentGenerator, STRING_KEY } from './argument-generator.ts';
 import type { Suite } from './suite.ts';
-import { allowedKeys, GAINED_OPTION, ownKeys } from './suites.ts';
+import { allowedKeys, ARITY_CHANGED_SINCE_7_0, ownKeys } from './suites.ts';
 
 const PATTERNS = ['*', 'e*', 'e?', '*1', '[0-9]*', 'long*a', '', '\xff*'];
 /** A blocking command must end by itself, and soon. */
 const TIMEOUTS = ['0.002', '0.002', '0.002', '2e-3', '-1', 'x'];
 
-export function drawFor(suite: Suite, random: Seeded): Draw {
-  return new Draw(random, ownKeys(suite), allowedKeys(suite));
+export function argumentGeneratorFor(suite: Suite, random: SeededRandom): ArgumentGenerator {
+  return new ArgumentGenerator(random, ownKeys(suite), allowedKeys(suite));
 }
 
-export function makeSuiteCommand(row: Command, suite: Suite, random: Seeded): string[] {
-  const draw = drawFor(suite, random);
+export function randomSuiteCommand(row: Command, suite: Suite, random: SeededRandom): string[] {
+  const draw = argumentGeneratorFor(suite, random);
   const args = [...(suite.calls?.[row.name]?.(draw) ?? new Generator(row, suite, draw).all(parseSyntax(row.syntax)))];
   // A mistake could move another number into the place of a timeout. An extra argument may be taken as a key, so it
   // must be in the same slot.
   const mistake = row.flags.includes('blocking') ? -1 : random.int(40);
   if (mistake === 0) args.pop();
-  else if (mistake === 1 && !GAINED_OPTION.has(row.name)) args.push(STRING_KEY);
+  else if (mistake === 1 && !ARITY_CHANGED_SINCE_7_0.has(row.name)) args.push(STRING_KEY);
   return [...row.name.split('|'), ...args];
 }
 
 class Generator {
   readonly #row: Command;
   readonly #suite: Suite;
-  readonly #draw: Draw;
+  readonly #draw: ArgumentGenerator;
   /** The value of an earlier argument such as `numkeys`, which later repeated arguments follow. */
   #announced: number | undefined;
 
-  constructor(row: Command, suite: Suite, draw: Draw) {
+  constructor(row: Command, suite: Suite, draw: ArgumentGenerator) {
     this.#row = row;
     this.#suite = suite;
     this.#draw = draw;

@@ -1,12 +1,12 @@
 /** Sends a suite's batches to both servers, and compares the replies, the keyspace events and the stored data. */
 import assert from 'node:assert/strict';
 import type { Coverage } from '../coverage.ts';
-import { type Line, Pair, type PairOfReplies } from '../pair.ts';
-import { Seeded } from '../random.ts';
+import { type RespConnection, ConnectionPair, type PairOfReplies } from '../pair.ts';
+import { SeededRandom } from '../random.ts';
 import { line, type ReplyTree } from '../reply-tree.ts';
 import { RULES } from '../rules.ts';
-import { alone, Batches, commandsOf, type Step } from './batch.ts';
-import type { Suite, Words } from './suite.ts';
+import { directStep, BatchGenerator, commandsOf, type BatchStep } from './batch.ts';
+import type { Suite, CommandWords } from './suite.ts';
 import { ALL_KEYS, rowOf, TYPED_SUITES } from './suites.ts';
 
 export interface SuiteRunOptions {
@@ -28,15 +28,16 @@ export interface SuiteRunOptions {
 export async function runSuite(options: SuiteRunOptions): Promise<void> {
   const { suite, torcPorts, redisPort, protocol, seed, comparesEvents } = options;
   using pairs = new DisposableStack();
-  const open = async (port: number): Promise<Pair> => pairs.use(await Pair.open(port, redisPort, protocol));
+  const open = async (port: number): Promise<ConnectionPair> =>
+    pairs.use(await ConnectionPair.open(port, redisPort, protocol));
   const runs: SuiteRun[] = [];
   for (const port of torcPorts) runs.push(new SuiteRun(await open(port), options));
   const subscriber = await open(torcPorts[0] as number);
   await subscriber.send([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', comparesEvents ? 'AEn' : '']]);
   await subscriber.one('PSUBSCRIBE', '__keyevent@*');
 
-  const random = new Seeded(seed + options.stream * 0x9e3779b9);
-  const batches = new Batches(suite, random);
+  const random = new SeededRandom(seed + options.stream * 0x9e3779b9);
+  const batches = new BatchGenerator(suite, random);
   let steps = batches.first();
   for (let sent = 0; sent < options.commands; ) {
     const run = random.pick(runs);
@@ -56,24 +57,24 @@ export async function runSuite(options: SuiteRunOptions): Promise<void> {
 }
 
 class SuiteRun {
-  readonly #pair: Pair;
+  readonly #pair: ConnectionPair;
   readonly #suite: Suite;
   readonly #coverage: Coverage;
 
-  constructor(pair: Pair, { suite, coverage }: SuiteRunOptions) {
+  constructor(pair: ConnectionPair, { suite, coverage }: SuiteRunOptions) {
     this.#pair = pair;
     this.#suite = suite;
     this.#coverage = coverage;
   }
 
-  async compare(steps: readonly Step[]): Promise<void> {
+  async compare(steps: readonly BatchStep[]): Promise<void> {
     const replies = await this.#send(steps.flatMap(commandsOf));
     let at = 0;
     for (const step of steps) {
       at += commandsOf(step).length;
       const { torc, redis } = replies[at - 1] as PairOfReplies;
       if (step.way === 'alone') {
-        const call = step.calls[0] as Words;
+        const call = step.calls[0] as CommandWords;
         this.#judge(call, torc, redis);
         const repairs = this.#suite.reconcile?.[rowOf(call)?.name ?? '']?.(call, torc, redis) ?? [];
         if (repairs.length > 0) await this.#send(repairs);
@@ -93,29 +94,29 @@ class SuiteRun {
       types.set(key, redis.text ?? '');
     });
     const reads = keys.flatMap((key) => [['PEXPIRETIME', key], ...this.#dump(key, types.get(key) as string)]);
-    await this.compare(reads.filter((call) => rowOf(call) !== undefined).map(alone));
+    await this.compare(reads.filter((call) => rowOf(call) !== undefined).map(directStep));
     return types;
   }
 
-  #dump(key: string, type: string): readonly Words[] {
+  #dump(key: string, type: string): readonly CommandWords[] {
     if (type === 'string' && !key.includes('hyperloglog')) return [['GET', key]];
     return [this.#suite, ...TYPED_SUITES].find((suite) => suite.type === type)?.dump(key) ?? [];
   }
 
-  #judge(call: Words, torc: ReplyTree, redis: ReplyTree): void {
+  #judge(call: CommandWords, torc: ReplyTree, redis: ReplyTree): void {
     const name = rowOf(call)?.name ?? '';
     this.#coverage.compared(name, redis.kind === '-');
     if (line(torc) === line(redis) || RULES.get(name)?.allows(torc, redis, call) === true) return;
     assert.fail(`${shown(call)}\n  torc  ${line(torc)}\n  redis ${line(redis)}`);
   }
 
-  #send(commands: readonly Words[]): Promise<PairOfReplies[]> {
+  #send(commands: readonly CommandWords[]): Promise<PairOfReplies[]> {
     return this.#pair.send(commands.map((words) => words.map((word) => Buffer.from(word, 'latin1'))));
   }
 }
 
 /** Returns the events that a subscriber has received since the last call. */
-async function events(subscriber: Line): Promise<string[]> {
+async function events(subscriber: RespConnection): Promise<string[]> {
   const found: string[] = [];
   let [reply] = await subscriber.send([['PING']]);
   while (reply?.parts[0]?.text === 'pmessage') {
@@ -125,7 +126,7 @@ async function events(subscriber: Line): Promise<string[]> {
   return found;
 }
 
-function shown(call: Words): string {
+function shown(call: CommandWords): string {
   return abridged(call.map((word) => (/^[!-~]+$/.test(word) ? word : JSON.stringify(word))).join(' '));
 }
 

@@ -1,7 +1,7 @@
 /** Generates calls of Lua's library functions, with arguments that are mostly valid and often at a boundary. */
-import type { Seeded } from '../random.ts';
+import type { SeededRandom } from '../random.ts';
 
-type Generate = (random: Seeded) => string;
+type Generate = (random: SeededRandom) => string;
 
 const words = (text: string): string[] => text.split(' ');
 
@@ -29,7 +29,7 @@ function quote(text: string): string {
   return `"${text.replaceAll(/[^ !#-[\]-~]/g, (char) => `\\${String(char.charCodeAt(0)).padStart(3, '0')}`)}"`;
 }
 
-function repeat(random: Seeded, maxCount: number, generate: () => string): string[] {
+function repeat(random: SeededRandom, maxCount: number, generate: () => string): string[] {
   return Array.from({ length: random.int(maxCount + 1) }, generate);
 }
 
@@ -37,14 +37,14 @@ function joined(parts: readonly string[], maxCount: number): Generate {
   return (random) => quote(repeat(random, maxCount, () => random.pick(parts)).join(''));
 }
 
-function number(random: Seeded): string {
+function number(random: SeededRandom): string {
   if (random.chance(50)) return random.pick(NUMBERS);
   const digits = `${random.pick(['', '-'])}${1 + random.int(10 ** (1 + random.int(9)))}`;
   return random.chance(50) ? `${digits}/${2 ** random.int(12)}` : `${digits}e${random.int(40) - 25}`;
 }
 
 /** Returns a value whose tables have an unambiguous traversal order. */
-function value(random: Seeded, depth = 3): string {
+function value(random: SeededRandom, depth = 3): string {
   if (depth === 0 || random.chance(50)) {
     return random.pick([number, number, text, () => random.pick(['true', 'false', 'cjson.null'])])(random);
   }
@@ -52,7 +52,7 @@ function value(random: Seeded, depth = 3): string {
   return `{[${random.pick([text(random), '1', '3', '12', '0', '1.5', 'true'])}] = ${value(random, depth - 1)}}`;
 }
 
-function directive(random: Seeded): string {
+function directive(random: SeededRandom): string {
   const flags = repeat(random, 2, () => random.pick(['-', '+', ' ', '#', '0'])).join('');
   const width = random.pick(['', '', '1', '8', '20']);
   const precision = random.pick(['', '', '.', '.0', '.1', '.2', '.5', '.14', '.17', '.40']);

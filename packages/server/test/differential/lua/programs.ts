@@ -3,7 +3,7 @@
  * generator occasionally ignores, so that both coercions and errors occur. Programs avoid what Lua leaves unspecified:
  * the order of `pairs`, the length of a table with holes, and calls that assign to a variable of the same expression.
  */
-import type { Seeded } from '../random.ts';
+import type { SeededRandom } from '../random.ts';
 
 type Type = 'number' | 'string' | 'boolean' | 'list' | 'object' | 'function';
 
@@ -66,11 +66,11 @@ const LITERALS: Readonly<Record<Type, readonly string[]>> = {
 const MULTIPLE_VALUES = ['...', '(...)', '($function)($values)', '(($function)($any))', '($object):method($any)'];
 
 export class ProgramGenerator {
-  readonly #random: Seeded;
+  readonly #random: SeededRandom;
   readonly #variables: { name: string; type: Type }[] = [];
   #nameCount = 0;
 
-  constructor(random: Seeded) {
+  constructor(random: SeededRandom) {
     this.#random = random;
   }
 

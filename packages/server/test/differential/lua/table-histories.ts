@@ -1,5 +1,5 @@
 /** Generates programs that build and change a table, and return its order and its length after every change. */
-import type { Seeded } from '../random.ts';
+import type { SeededRandom } from '../random.ts';
 
 const OTHER_KEYS = ['0', '-1', '1.5', '2^31', '1e15', '1735689600000', 'true', 'false', "''", "'\\200\\0'"];
 
@@ -16,7 +16,7 @@ end
 local function values(...) return ... end
 local function packed(...) return arg end`;
 
-export function tableHistory(random: Seeded): string {
+export function tableMutationProgram(random: SeededRandom): string {
   const range = random.pick([4, 12, 70]);
   const integerPercent = random.pick([0, 50, 90]);
   const nilPercent = random.pick([0, 15, 45]);

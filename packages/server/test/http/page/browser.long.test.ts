@@ -1,15 +1,15 @@
 /** The live page in Chromium, against real nodes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { PageFeed, pageUrlOf } from '@torc/testkit/clients/page-feed';
+import { LivePageFeed, livePageUrlOf } from '@torc/testkit/clients/live-page-feed';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { launchChromium, needsChromium } from '@torc/testkit/processes/chromium';
+import { launchChromium, chromiumMissing } from '@torc/testkit/processes/chromium';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { Browser } from 'playwright-core';
-import { Visit } from './visit.ts';
+import { PageVisit } from './visit.ts';
 
 const SCRIPT = '<script>alert(1)</script><img src=x onerror=alert(2)>';
 
@@ -24,7 +24,7 @@ const HOSTILE: readonly (readonly [bytes: string | Buffer, shown?: string])[] = 
   [Buffer.of(0xff, 0xc3, 0x3c), String.raw`"\xff\xc3<"`],
 ];
 
-describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
+describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
   let browser: Browser;
   let ring: TorcRing;
   let client: RawClient;
@@ -33,14 +33,14 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--http-port', '0');
     client = await RawClient.connect(ring.node(1).port);
-    url = pageUrlOf(ring.node(1));
+    url = livePageUrlOf(ring.node(1));
     browser = await launchChromium();
   });
   after(() => Promise.all([browser?.close(), ring?.[Symbol.asyncDispose]()]));
 
   test('markup in keys and values is rendered as text', async () => {
     for (const [bytes] of HOSTILE) await client.command('SET', bytes, bytes);
-    await using visit = await Visit.begin(browser, url);
+    await using visit = await PageVisit.begin(browser, url);
     const keys = visit.card('Keys');
     for (const [bytes, shown = String(bytes)] of HOSTILE) {
       await keys.getByRole('button', { name: shown, exact: true }).click();
@@ -69,7 +69,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
 
   test('replicas and values can be found by keyboard, and accessibility checks pass', async () => {
     await client.command('HSET', 'user:1', 'name', 'Ada');
-    await using visit = await Visit.begin(browser, url);
+    await using visit = await PageVisit.begin(browser, url);
     const { keyboard } = visit.page;
     await visit.says('All is well.');
     await visit.tabTo(visit.page.getByLabel('Find a key’s replicas'));
@@ -94,8 +94,8 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
   });
 
   test('shows a killed node, the loss of the majority, and the recovery', async (t) => {
-    await using visit = await Visit.begin(browser, url);
-    using feed = await PageFeed.open(url);
+    await using visit = await PageVisit.begin(browser, url);
+    using feed = await LivePageFeed.open(url);
     await visit.says('All is well.');
     // Let the first scan finish, because the kill could make it fail.
     await visit.card('Keys').getByRole('table').waitFor();
@@ -107,7 +107,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     const isWell = feed.updates.slice(seen).filter(({ snapshot }) => snapshot?.nodes[2]?.state !== 'down');
     assert.ok(isWell.length <= 3, `${isWell.length} updates missed the kill`);
 
-    await ring.failedOver();
+    await ring.waitForFailover();
     await Promise.all(Array.from({ length: 40 }, (_, at) => client.command('SET', `missed:${at}`, 'v')));
     await visit.says(/it lacks at least \d+ writes\.$/);
     await visit.page.getByLabel('Find a key’s replicas').fill('missed:1');
@@ -133,7 +133,7 @@ describe('the live page', { skip: needsChromium, timeout: 600_000 }, () => {
     await admin.command('MSET', 'ann:1', 'v', 'secret', 'v');
     await admin.command('ACL', 'SETUSER', 'ann', 'on', '>pä:ss', '~ann:*', '+@all');
     await admin.command('ACL', 'SETUSER', 'default', '>root');
-    await using visit = await Visit.begin(browser, pageUrlOf(node));
+    await using visit = await PageVisit.begin(browser, livePageUrlOf(node));
     const signIn = async (password: string): Promise<void> => {
       await visit.page.getByLabel('User').fill('ann');
       await visit.page.getByLabel('Password').fill(password);

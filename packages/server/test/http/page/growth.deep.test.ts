@@ -3,15 +3,17 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { PageFeed, pageUrlOf } from '@torc/testkit/clients/page-feed';
-import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { LivePageFeed, livePageUrlOf } from '@torc/testkit/clients/live-page-feed';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
-test('the live feed continues as a node becomes a ring, with membership changes and scaling decisions', { timeout: 300_000 }, async () => {
-  await using ring = new ChangingRing();
+test('the live feed continues as a node becomes a ring, with membership changes and scaling decisions', {
+  timeout: 300_000,
+}, async () => {
+  await using ring = new ResizableRing();
   const policy = join(ring.place.folder, 'policy.toml');
   await writeFile(policy, 'every = "1s"\n');
-  const lone = await ring.lone('--http-port', '0', '--autoscale', policy);
-  using feed = await PageFeed.open(pageUrlOf(lone.process));
+  const standalone = await ring.startStandalone('--http-port', '0', '--autoscale', policy);
+  using feed = await LivePageFeed.open(livePageUrlOf(standalone.process));
   assert.equal((await feed.next('a snapshot')).partitions, 0);
 
   await ring.join('n2');

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { replicasOf } from '../../../src/http/page/key-replicas.ts';
-import { cellBytes, cellText } from '../../../src/shown-bytes.ts';
+import { parseKeyReplicas } from '../../../src/http/page/key-replicas.ts';
+import { parseCell, formatCell } from '../../../src/bytes-text.ts';
 
 test('the display text of any key has no control characters, and parses back to that key', () => {
   const piece = fc.constantFrom('"', '\\', 'x', '41', 'n', '\n', '\u202e', '\ufeff', 'é', '\0');
@@ -12,8 +12,8 @@ test('the display text of any key has no control characters, and parses back to 
     fc.array(piece).map((pieces) => Buffer.from(pieces.join(''))),
   );
   const namesAgain = (key: Uint8Array): void => {
-    assert.doesNotMatch(cellText(key), /[\p{Cc}\p{Cf}]/u);
-    assert.deepEqual([...cellBytes(cellText(key))], [...key]);
+    assert.doesNotMatch(formatCell(key), /[\p{Cc}\p{Cf}]/u);
+    assert.deepEqual([...parseCell(formatCell(key))], [...key]);
   };
   fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
 });
@@ -26,7 +26,7 @@ test('replicas are compared with the leader only if both have answered', () => {
     'seat 2: n1 (this node), dc dc1, rack rack1, filling: no record',
     'seat 3: n3, dc dc1, rack rack1, down: did not answer (unreachable)',
   ];
-  assert.deepEqual(replicasOf([...lines, 'leader: n2, term 1.1']), {
+  assert.deepEqual(parseKeyReplicas([...lines, 'leader: n2, term 1.1']), {
     slot: 4096,
     position: 0.25,
     partition: 64,
@@ -37,6 +37,8 @@ test('replicas are compared with the leader only if both have answered', () => {
     ],
   });
   for (const leader of ['leader: none known to this node', 'leader: n3']) {
-    assert.ok(replicasOf([...lines, leader]).replicas.every(({ isLeader, match }) => !isLeader && match === 'unknown'));
+    assert.ok(
+      parseKeyReplicas([...lines, leader]).replicas.every(({ isLeader, match }) => !isLeader && match === 'unknown'),
+    );
   }
 });

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { KeyPage, ValuePage } from '@torc/dashboard/model';
-import { PageFeed, pageUrlOf } from '@torc/testkit/clients/page-feed';
+import { LivePageFeed, livePageUrlOf } from '@torc/testkit/clients/live-page-feed';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 import { MAX_VIEWERS } from '../../../src/http/page/event-stream.ts';
-import { SAMPLE_MS } from '../../../src/http/page/history.ts';
+import { SAMPLE_INTERVAL_MS } from '../../../src/http/page/load-history.ts';
 
 describe('the routes of the live page', { timeout: 300_000 }, () => {
   let node: TorcProcess;
@@ -18,7 +18,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   before(async () => {
     node = await TorcProcess.start('--http-port', '0');
     client = await RawClient.connect(node.port);
-    url = pageUrlOf(node);
+    url = livePageUrlOf(node);
     await client.command('PING');
     readyMs = Date.now();
   });
@@ -120,8 +120,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   });
 
   test('history is recorded before the page is first opened', async () => {
-    await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_MS || undefined);
-    using feed = await PageFeed.open(url);
+    await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_INTERVAL_MS || undefined);
+    using feed = await LivePageFeed.open(url);
     const { samples } = await until('an update', 60_000, () => feed.updates[0]);
     assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));
   });
@@ -129,8 +129,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   test('a restricted user sees no other keys, and loses the feed when its permissions are revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
-    using all = await PageFeed.open(url);
-    using ann = await PageFeed.open(url, 'ann:pw');
+    using all = await LivePageFeed.open(url);
+    using ann = await LivePageFeed.open(url, 'ann:pw');
     await Promise.all(
       Array.from({ length: 600 }, (_, at) => client.command('INCR', at % 2 === 0 ? 'ann:n' : 'secret')),
     );
@@ -174,12 +174,12 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   for (const [change, rules] of Object.entries({ 'is disabled': ['off'], 'gets another password': ['<pw', '>new'] })) {
     test(`the feed ends when its user ${change}`, { timeout: 60_000 }, async () => {
       await client.command('ACL', 'SETUSER', 'bob', 'reset', 'on', '>pw', '+@all');
-      using feed = await PageFeed.open(url, 'bob:pw');
+      using feed = await LivePageFeed.open(url, 'bob:pw');
       await client.command('ACL', 'SETUSER', 'bob', '>second');
       await feed.next('a snapshot while the password is still valid');
       await client.command('ACL', 'SETUSER', 'bob', ...rules);
       await feed.ended;
-      await assert.rejects(PageFeed.open(url, 'bob:pw'), /^Error: 401 /);
+      await assert.rejects(LivePageFeed.open(url, 'bob:pw'), /^Error: 401 /);
     });
   }
 
@@ -187,18 +187,18 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     timeout: 60_000,
   }, async (context) => {
     context.after(() => client.command('ACL', 'SETUSER', 'default', 'nopass'));
-    using feed = await PageFeed.open(url);
+    using feed = await LivePageFeed.open(url);
     await client.command('ACL', 'SETUSER', 'default', '>pw');
     await feed.ended;
-    await assert.rejects(PageFeed.open(url), /^Error: 401 /);
+    await assert.rejects(LivePageFeed.open(url), /^Error: 401 /);
   });
 
   test('viewers share one poll, their number is limited, and they do not delay a stop', async () => {
-    const open = (): Promise<PageFeed> =>
-      until('a free place', 60_000, () => PageFeed.open(url).catch(() => undefined));
+    const open = (): Promise<LivePageFeed> =>
+      until('a free place', 60_000, () => LivePageFeed.open(url).catch(() => undefined));
     const feeds = await Promise.all(Array.from({ length: MAX_VIEWERS }, open));
-    await assert.rejects(PageFeed.open(url), /^Error: 503 .*pages are open/);
-    const [first, second] = feeds as [PageFeed, PageFeed];
+    await assert.rejects(LivePageFeed.open(url), /^Error: 503 .*pages are open/);
+    const [first, second] = feeds as [LivePageFeed, LivePageFeed];
     const { timeMs } = await first.next('a snapshot');
     await until('the same snapshot', 60_000, () => second.updates.find(({ snapshot }) => snapshot?.timeMs === timeMs));
     first[Symbol.dispose]();

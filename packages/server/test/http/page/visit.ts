@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import type { Browser, Locator, Page } from 'playwright-core';
 
-export class Visit implements AsyncDisposable {
+export class PageVisit implements AsyncDisposable {
   readonly page: Page;
   /** Console errors and warnings, exceptions, dialogs, and requests to other origins. */
   readonly faults: string[] = [];
@@ -17,8 +17,8 @@ export class Visit implements AsyncDisposable {
     page.on('request', (request) => request.url().startsWith(url) || this.faults.push(`a request to ${request.url()}`));
   }
 
-  static async begin(browser: Browser, url: string): Promise<Visit> {
-    const visit = new Visit(await browser.newPage({ locale: 'en-GB' }), url);
+  static async begin(browser: Browser, url: string): Promise<PageVisit> {
+    const visit = new PageVisit(await browser.newPage({ locale: 'en-GB' }), url);
     await visit.page.goto(url);
     return visit;
   }

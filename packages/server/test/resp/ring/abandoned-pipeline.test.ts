@@ -6,22 +6,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { LedNode } from '../../support/led-node.ts';
+import { InProcessMember } from '../../support/in-process-member.ts';
 
 test('forwarded replies keep their positions when an earlier write fails because its leader steps down', async (t) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
   t.after(() => rm(dataDirectory, { recursive: true }));
-  await using node = await LedNode.start({ dataDirectory });
-  node.leaders.stepAside();
+  await using node = await InProcessMember.start({ dataDirectory });
+  node.leaders.enableFastPath();
   // Intercept TORC.GET. The key `abandon` simulates the leader stepping down, and the key `late` delays the reply.
-  node.leaders.meddling = ({ body }, ended) => {
+  node.leaders.interceptor = ({ body }, ended) => {
     const answer = (): void => ended({ outcome: 'done', disks: 1 });
     if (Buffer.from(body).includes('abandon')) node.server.abandoned(0);
     if (Buffer.from(body).includes('late')) setImmediate(answer);
     else answer();
   };
   // The whole pipeline has to run in one event-loop turn, before its SET is committed.
-  t.mock.method(node.server.node.turnWork, 'mayGoOn', () => true);
+  t.mock.method(node.server.node.turnBudget, 'mayGoOn', () => true);
   const replies = async (...middle: readonly string[]): Promise<string[]> => {
     // Start with a few small replies. Until it has seen some, a new connection allows few commands in flight.
     const commands = [

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { LedTalk } from '../../support/led-talk.ts';
+import { MemberWithClient } from '../../support/member-with-client.ts';
 
 test('a ready reply is sent although a later command of its pipeline has no answer', async (t) => {
-  await using talk = await LedTalk.begin();
+  await using talk = await MemberWithClient.begin();
   const deferrals = t.mock.method(talk.node.server.deferred, 'add');
-  t.mock.method(talk.node.server.node.turnWork, 'mayGoOn', () => true);
+  t.mock.method(talk.node.server.node.turnBudget, 'mayGoOn', () => true);
   const socket = connect(talk.node.port, '127.0.0.1').setEncoding('latin1');
   t.after(() => socket.destroy());
   const received = async (): Promise<unknown> => ((await once(socket, 'data')) as unknown[])[0];
@@ -18,7 +18,7 @@ test('a ready reply is sent although a later command of its pipeline has no answ
   assert.equal(deferrals.mock.callCount(), 0, 'a single command is not deferred');
 
   const held = new Promise<() => void>((resolve) => {
-    talk.node.leaders.meddling = (_command, _ended, carry) => resolve(carry);
+    talk.node.leaders.interceptor = (_command, _ended, carry) => resolve(carry);
   });
   socket.write('PING\r\nGET k\r\n');
   assert.equal(await received(), '+PONG\r\n');

@@ -1,14 +1,14 @@
 /** A client that sends one transaction on collections at a time, each to a node of its choice. */
-import type { Level } from '@torc/base/level';
-import { LATEST_DB } from '../buckets.ts';
+import type { Level } from '@torc/base/consistency-level';
+import { LWW_DB } from '../buckets.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimMember } from '../sim-member.ts';
 import type { SimRandom } from '../../random.ts';
-import type { CollectionLoad, KeyPair } from './collection-load.ts';
-import { CommandDraw, drawTimeout, wholeReads } from './draw-commands.ts';
-import type { Words } from './model/keys.ts';
-import { MOVED_QUEUE, POPPED_QUEUES, WORK_IN_PROGRESS } from './key-names.ts';
-import type { Sending, Sent } from './send.ts';
+import type { CollectionWorkload, SameSlotKeyPair } from './collection-workload.ts';
+import { CommandGenerator, randomTimeout, fullReadCommands } from './command-generator.ts';
+import type { CommandArgs } from './model/keyspace.ts';
+import { BLMOVE_SOURCE_KEY, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
+import type { CommandBatch, CommandBatchResult } from './send.ts';
 
 const HURRIED_MS = 50;
 const LOOK_MS = 20;
@@ -18,17 +18,17 @@ const MAX_THINK_MS = 40;
 
 export class CollectionClient {
   readonly #name: string;
-  readonly #load: CollectionLoad;
+  readonly #load: CollectionWorkload;
   readonly #random: SimRandom;
-  readonly #draw: CommandDraw;
+  readonly #draw: CommandGenerator;
   readonly #connections = new Map<SimMember, SimConnection>();
   #jobs = 0;
 
-  constructor(name: string, load: CollectionLoad, random: SimRandom) {
+  constructor(name: string, load: CollectionWorkload, random: SimRandom) {
     this.#name = name;
     this.#load = load;
     this.#random = random;
-    this.#draw = new CommandDraw(random, name, load.plan.hasTinyPages ? 45 : 600);
+    this.#draw = new CommandGenerator(random, name, load.plan.hasTinyPages ? 45 : 600);
   }
 
   /** Keeps to the bursts of the other clients, so that the ring is idle for as long as without this one. */
@@ -59,12 +59,16 @@ export class CollectionClient {
     return undefined;
   }
 
-  async #usePair(connection: SimConnection, pair: KeyPair): Promise<unknown> {
+  async #usePair(connection: SimConnection, pair: SameSlotKeyPair): Promise<unknown> {
     const [random, draw] = [this.#random, this.#draw];
     const { db, type, keys } = pair;
     const [key, other] = random.chance(0.8) ? keys : [keys[1], keys[0]];
     const timeoutMs = random.chance(0.05) ? HURRIED_MS : undefined;
-    const ask = (form: Sending['form'], commands: readonly Words[], level: Level = this.#level()): Promise<Sent> =>
+    const ask = (
+      form: CommandBatch['form'],
+      commands: readonly CommandArgs[],
+      level: Level = this.#level(),
+    ): Promise<CommandBatchResult> =>
       this.#load.transact(this.#name, connection, pair, { db, keys, level, form, commands, timeoutMs });
     const kind = random.below(100);
     // At `quorum`, commands on whole keys could become hints, which are not linearizable.
@@ -75,7 +79,7 @@ export class CollectionClient {
     }
     if (kind < 12) {
       // This read may be stale, so it is not in the history. It must still find a valid tree.
-      const commands = wholeReads(type, key);
+      const commands = fullReadCommands(type, key);
       return this.#load.send(this.#name, connection, { db, keys, level: 'one', form: 'alone', commands });
     }
     if (kind < 20) return this.#watchAndWrite(connection, pair);
@@ -89,12 +93,12 @@ export class CollectionClient {
   }
 
   /** If the transaction runs, the watched key must still be as it was read. */
-  async #watchAndWrite(connection: SimConnection, pair: KeyPair): Promise<void> {
+  async #watchAndWrite(connection: SimConnection, pair: SameSlotKeyPair): Promise<void> {
     const { db, type, keys } = pair;
     const [load, name] = [this.#load, this.#name];
     const sending = { db, keys, level: 'strict', form: 'alone' } as const;
     const watch = await load.send(name, connection, { ...sending, commands: [['WATCH', keys[0]]] });
-    const commands = wholeReads(type, keys[0]).slice(0, 1);
+    const commands = fullReadCommands(type, keys[0]).slice(0, 1);
     const read =
       watch.outcome === 'applied' ? await load.transact(name, connection, pair, { ...sending, commands }) : watch;
     if (read.outcome === 'applied') {
@@ -109,26 +113,26 @@ export class CollectionClient {
   async #useQueue(connection: SimConnection): Promise<void> {
     const random = this.#random;
     const { popped, moved } = this.#load.queues;
-    const ask = (...command: Words): Promise<Sent> => {
-      const sending = { db: LATEST_DB, keys: [], level: this.#level(), form: 'alone', commands: [command] } as const;
+    const ask = (...command: CommandArgs): Promise<CommandBatchResult> => {
+      const sending = { db: LWW_DB, keys: [], level: this.#level(), form: 'alone', commands: [command] } as const;
       return this.#load.send(this.#name, connection, sending);
     };
     const isMoved = random.chance(0.5);
     if (random.chance(0.45)) {
       const jobs = Array.from({ length: random.pick([1, 1, 2]) }, () => `${this.#name}.job${(this.#jobs += 1)}`);
-      const { outcome } = await ask('RPUSH', isMoved ? MOVED_QUEUE : random.pick(POPPED_QUEUES), ...jobs);
+      const { outcome } = await ask('RPUSH', isMoved ? BLMOVE_SOURCE_KEY : random.pick(BLPOP_QUEUE_KEYS), ...jobs);
       for (const job of jobs) (isMoved ? moved : popped).pushed(job, outcome);
     } else if (isMoved) {
-      const move = ask('BLMOVE', MOVED_QUEUE, WORK_IN_PROGRESS, 'LEFT', 'RIGHT', drawTimeout(random));
+      const move = ask('BLMOVE', BLMOVE_SOURCE_KEY, BLMOVE_DESTINATION_KEY, 'LEFT', 'RIGHT', randomTimeout(random));
       if (random.chance(0.1)) await this.#load.world.sleep(random.below(MAX_THINK_MS)).then(() => connection.close());
       const { outcome, results } = await move;
       const job = (results[0] ?? undefined) as string | undefined;
       moved.moved(job, outcome);
       if (job === undefined || !connection.isOpen || random.chance(0.3)) return;
-      moved.removed(job, (await ask('LREM', WORK_IN_PROGRESS, '1', job)).outcome);
+      moved.removed(job, (await ask('LREM', BLMOVE_DESTINATION_KEY, '1', job)).outcome);
     } else {
-      const { outcome, results } = await ask('BLPOP', ...POPPED_QUEUES, drawTimeout(random));
-      popped.popped((results[0] as Words | null | undefined)?.[1], outcome);
+      const { outcome, results } = await ask('BLPOP', ...BLPOP_QUEUE_KEYS, randomTimeout(random));
+      popped.popped((results[0] as CommandArgs | null | undefined)?.[1], outcome);
     }
   }
 

@@ -1,14 +1,14 @@
 /** The keys of the workload on collections. */
-import { COLLECTION_TYPES, type CollectionType } from './draw-commands.ts';
+import { COLLECTION_TYPES, type CollectionType } from './command-generator.ts';
 
 /** One BLPOP waits for both of these lists, which are in different slots. */
-export const POPPED_QUEUES = ['{queue-a}jobs', '{queue-b}jobs'] as const;
+export const BLPOP_QUEUE_KEYS = ['{queue-a}jobs', '{queue-b}jobs'] as const;
 
 /** BLMOVE takes jobs from the first list to the second. */
-export const MOVED_QUEUE = '{queue-c}jobs';
-export const WORK_IN_PROGRESS = '{queue-c}active';
+export const BLMOVE_SOURCE_KEY = '{queue-c}jobs';
+export const BLMOVE_DESTINATION_KEY = '{queue-c}active';
 
-export function pairKeys(type: CollectionType, number: number): [string, string] {
+export function sameSlotKeyNames(type: CollectionType, number: number): [string, string] {
   return [`{${type}-${number}}a`, `{${type}-${number}}b`];
 }
 

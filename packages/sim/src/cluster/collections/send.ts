@@ -1,28 +1,28 @@
 /** Sends commands on collections alone, in MULTI or from a script, and interprets the replies. */
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import type { Outcome } from '../../checkers/queue-ledger.ts';
-import { textOf } from '../buckets.ts';
-import { type Answer, answerOf, isList, type Step } from '../requests.ts';
+import type { OperationOutcome } from '../../checkers/job-queue.ts';
+import { bytesToText } from '../buckets.ts';
+import { type RequestResult, interpretReply, isArrayReply, type RespCommand } from '../requests.ts';
 import type { SimConnection } from '../sim-connection.ts';
-import { normalize } from './model/commands.ts';
-import type { Result, Words } from './model/keys.ts';
+import { normalizeReply } from './model/commands.ts';
+import type { ModelReply, CommandArgs } from './model/keyspace.ts';
 
-export interface Sending {
+export interface CommandBatch {
   readonly db: number;
   readonly level: Level;
   readonly form: 'alone' | 'multi' | 'script';
   /** The keys that a script declares. */
-  readonly keys: Words;
-  readonly commands: readonly Words[];
+  readonly keys: CommandArgs;
+  readonly commands: readonly CommandArgs[];
   readonly timeoutMs?: number | undefined;
 }
 
-export interface Sent {
-  readonly outcome: Outcome;
+export interface CommandBatchResult {
+  readonly outcome: OperationOutcome;
   /** The commands that ran, and their replies. A fault can fail one command of a transaction, which is left out. */
-  readonly commands: readonly Words[];
-  readonly results: readonly Result[];
+  readonly commands: readonly CommandArgs[];
+  readonly results: readonly ModelReply[];
   readonly code: string | undefined;
 }
 
@@ -41,52 +41,54 @@ const DATA_ERROR = /^(WRONGTYPE|NOGROUP|BUSYGROUP|ERR no such key|ERR index out 
 const BROKEN = /^DAMAGED.*collection/;
 
 /** The connection reports an invalid reply as a violation, and the outcome is then unknown. */
-export async function send(connection: SimConnection, sending: Sending): Promise<Sent> {
+export async function sendCommands(connection: SimConnection, sending: CommandBatch): Promise<CommandBatchResult> {
   const { form, commands, timeoutMs } = sending;
-  const ran: Words[] = [];
-  const results: Result[] = [];
-  const parseOne = (command: Words, reply: Reply): Answer | undefined => {
+  const ran: CommandArgs[] = [];
+  const results: ModelReply[] = [];
+  const parseOne = (command: CommandArgs, reply: Reply): RequestResult | undefined => {
     if (reply instanceof ErrorReply && !DATA_ERROR.test(reply.text)) return failureOf(reply);
     ran.push(command);
-    results.push(normalize(command, resultOf(reply)));
+    results.push(normalizeReply(command, resultOf(reply)));
     return { outcome: 'applied', values: [] };
   };
-  const parse = (reply: Reply): Answer | undefined => {
-    if (form === 'alone') return parseOne(commands[0] as Words, reply);
+  const parse = (reply: Reply): RequestResult | undefined => {
+    if (form === 'alone') return parseOne(commands[0] as CommandArgs, reply);
     if (reply instanceof ErrorReply) return failureOf(reply);
     if (reply === null && form === 'multi') return { outcome: 'rejected', values: [], code: 'aborted' };
-    if (!isList(reply) || reply.length !== commands.length) return undefined;
-    const answers = reply.map((item, at) => parseOne(commands[at] as Words, item));
+    if (!isArrayReply(reply) || reply.length !== commands.length) return undefined;
+    const answers = reply.map((item, at) => parseOne(commands[at] as CommandArgs, item));
     if (answers.includes(undefined)) return undefined;
     return answers.find((answer) => answer?.outcome === 'unknown') ?? { outcome: 'applied', values: [] };
   };
-  const { outcome, code } = (await connection.send(sending, stepsOf(sending, parse), timeoutMs)).at(-1) as Answer;
+  const { outcome, code } = (await connection.send(sending, stepsOf(sending, parse), timeoutMs)).at(
+    -1,
+  ) as RequestResult;
   if (outcome === 'applied') return { outcome, commands: ran, results, code };
   return { outcome: outcome === 'silent' ? 'unknown' : outcome, commands, results: [], code };
 }
 
-function stepsOf({ form, keys, commands }: Sending, parse: Step['parse']): Step[] {
-  const last = (args: Words): Step => ({ args, parse, takesErrors: true });
-  if (form === 'alone') return [last(commands[0] as Words)];
+function stepsOf({ form, keys, commands }: CommandBatch, parse: RespCommand['parse']): RespCommand[] {
+  const last = (args: CommandArgs): RespCommand => ({ args, parse, takesErrors: true });
+  if (form === 'alone') return [last(commands[0] as CommandArgs)];
   if (form === 'script') {
     const words = commands.flatMap((command) => [String(command.length), ...command]);
     return [last(['EVAL', RUN_ALL, String(keys.length), ...keys, ...words])];
   }
-  const status = (args: Words, text: string): Step => ({
+  const status = (args: CommandArgs, text: string): RespCommand => ({
     args,
     parse: (reply) => (reply === text ? { outcome: 'applied', values: [] } : undefined),
   });
   return [status(['MULTI'], 'OK'), ...commands.map((args) => status(args, 'QUEUED')), last(['EXEC'])];
 }
 
-function failureOf(reply: ErrorReply): Answer | undefined {
+function failureOf(reply: ErrorReply): RequestResult | undefined {
   // A client that waits in XREADGROUP gets this error when the stream is deleted.
   if (reply.code === 'UNBLOCKED') return { outcome: 'rejected', values: [], code: reply.code };
-  return BROKEN.test(reply.text) ? undefined : answerOf({ parse: () => undefined }, reply);
+  return BROKEN.test(reply.text) ? undefined : interpretReply({ parse: () => undefined }, reply);
 }
 
-function resultOf(reply: Reply): Result {
-  if (reply instanceof Uint8Array) return textOf(reply);
+function resultOf(reply: Reply): ModelReply {
+  if (reply instanceof Uint8Array) return bytesToText(reply);
   if (reply instanceof ErrorReply) return `-${reply.code}`;
-  return isList(reply) ? reply.map(resultOf) : (reply as Result);
+  return isArrayReply(reply) ? reply.map(resultOf) : (reply as ModelReply);
 }

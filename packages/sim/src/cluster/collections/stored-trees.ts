@@ -8,7 +8,7 @@ const COLLECTED_WITHIN_MS = 60_000;
 const LOOK_EVERY_MS = 3000;
 
 /** Every tree must be valid at once. The collector gets some time to free the unreachable pages. */
-export async function judgeStoredTrees(world: ClusterWorld): Promise<string[]> {
+export async function checkStoredCollections(world: ClusterWorld): Promise<string[]> {
   for (let waitedMs = 0; ; waitedMs += LOOK_EVERY_MS) {
     const found = world.members.map(faultsAt);
     const broken = found.flatMap((faults) => faults.broken);

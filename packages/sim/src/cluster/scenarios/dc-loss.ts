@@ -25,7 +25,7 @@ const CLIENTS: readonly ClientPlan[] = DCS.flatMap((dc) =>
 const BEFORE_AND_AFTER: readonly Expectation[] = ['before', 'after'].flatMap((phase) =>
   DCS.flatMap((dc) =>
     (['read', 'write'] as const).flatMap((kind) =>
-      (['local_quorum', 'each_quorum'] as const).map((level) => ({ phase, dc, kind, level, leastApplied: 0.95 })),
+      (['local_quorum', 'each_quorum'] as const).map((level) => ({ phase, dc, kind, level, minApplied: 0.95 })),
     ),
   ),
 );
@@ -37,22 +37,22 @@ const DURING: readonly Expectation[] = DCS.flatMap((dc): readonly Expectation[] 
       dc,
       kind,
       level: 'local_quorum',
-      mostApplied: 0,
+      maxApplied: 0,
     }));
   }
   return (['read', 'write'] as const).flatMap((kind): readonly Expectation[] => [
-    { phase: 'during', dc, kind, level: 'local_quorum', leastApplied: 0.99 },
+    { phase: 'during', dc, kind, level: 'local_quorum', minApplied: 0.99 },
     {
       phase: 'during',
       dc,
       kind,
       level: 'each_quorum',
-      ...(kind === 'read' ? { leastApplied: 0.95 } : { mostApplied: 0 }),
+      ...(kind === 'read' ? { minApplied: 0.95 } : { maxApplied: 0 }),
     },
   ]);
 });
 
-export const dcLoss: Scenario = {
+export const DC_LOSS_SCENARIO: Scenario = {
   name: 'dc-loss',
   about:
     'Three data centres with three replicas each. d1 loses power for two minutes. The others keep serving local_quorum and reject ' +

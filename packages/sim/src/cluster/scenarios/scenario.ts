@@ -2,7 +2,7 @@
  * A scenario is a fixed plan divided into phases, with the minimum or maximum fraction of requests that must succeed in
  * each. It is plain data, executed by `scenario-run.ts`.
  */
-import type { Level } from '@torc/base/level';
+import type { Level } from '@torc/base/consistency-level';
 import type { ClusterPlan } from '../plan.ts';
 
 export interface Phase {
@@ -22,11 +22,11 @@ export interface Expectation {
   readonly kind: 'read' | 'write';
   readonly level: Level;
   /**
-   * `leastApplied` and `mostApplied` are the minimum and maximum fraction of the requests that succeed, from 0 to 1. If
+   * `minApplied` and `maxApplied` are the minimum and maximum fraction of the requests that succeed, from 0 to 1. If
    * no request was sent, the fraction counts as 0.
    */
-  readonly leastApplied?: number;
-  readonly mostApplied?: number;
+  readonly minApplied?: number;
+  readonly maxApplied?: number;
 }
 
 export interface Scenario {

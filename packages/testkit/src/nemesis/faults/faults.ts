@@ -19,7 +19,7 @@ const FILLER_KEYS = 8;
 const FILLER_BYTES = 256 * 1024;
 const HOUR_MS = 3_600_000;
 
-export interface Scene {
+export interface FaultContext {
   readonly ring: NemesisRing;
   readonly victim: Machine;
   /** The nodes that no other fault is affecting, in random order. */
@@ -36,32 +36,32 @@ export interface Fault {
   readonly summary: string;
   readonly needs?: 'proxies' | 'small disks';
   /** No other fault is injected while this one lasts. */
-  readonly isAlone?: boolean;
+  readonly isExclusive?: boolean;
   /**
    * True if the fault can make write timestamps disagree with real time. A write that was accepted without a leader (a
    * hint) is ordered by its timestamp, so it may then take effect out of real-time order.
    */
   readonly reordersHints?: boolean;
-  readonly strike: (scene: Scene) => Promise<boolean>;
+  readonly inject: (scene: FaultContext) => Promise<boolean>;
 }
 
 const LINK = { needs: 'proxies', reordersHints: true } as const;
-const DISK = { isAlone: true, reordersHints: true } as const;
+const DISK = { isExclusive: true, reordersHints: true } as const;
 
 const TABLE = {
-  kill: { summary: 'kill -9, then a restart within 4 s', strike: (scene) => restart(scene, 'SIGKILL') },
-  stop: { summary: 'a clean stop, then a restart within 4 s', strike: (scene) => restart(scene, 'SIGTERM') },
-  stall: { summary: 'SIGSTOP for 1 to 60 s; one in four ends with kill -9', strike: stall },
-  'stall-in-write': { summary: 'a stall between a file write and its acknowledgement', strike: stallInWrite },
-  cut: { summary: 'one link, one node or two nodes are cut off for 1 to 20 s', ...LINK, strike: cut },
-  'one-way': { summary: 'a cut in one direction only', ...LINK, strike: oneWay },
-  slow: { summary: 'links are delayed by 20 ms to 2 s', ...LINK, strike: slow },
-  'full-disk': { summary: 'a disk is full for 1 to 10 s', needs: 'small disks', strike: fullDisk },
-  clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, strike: clock },
-  'lost-disk': { summary: 'kill -9, then a restart on an empty directory', ...DISK, strike: lostDisk },
-  'old-copy': { summary: 'kill -9, then a restart on a copy from before the last start', ...DISK, strike: oldCopy },
-  'two-nodes': { summary: 'two nodes are killed or stalled at the same time', isAlone: true, strike: twoNodes },
-  'rolling-restart': { summary: 'all nodes stop and start, one after the other', isAlone: true, strike: rolling },
+  kill: { summary: 'kill -9, then a restart within 4 s', inject: (scene) => restart(scene, 'SIGKILL') },
+  stop: { summary: 'a clean stop, then a restart within 4 s', inject: (scene) => restart(scene, 'SIGTERM') },
+  stall: { summary: 'SIGSTOP for 1 to 60 s; one in four ends with kill -9', inject: stall },
+  'stall-in-write': { summary: 'a stall between a file write and its acknowledgement', inject: stallInWrite },
+  cut: { summary: 'one link, one node or two nodes are cut off for 1 to 20 s', ...LINK, inject: cut },
+  'one-way': { summary: 'a cut in one direction only', ...LINK, inject: oneWay },
+  slow: { summary: 'links are delayed by 20 ms to 2 s', ...LINK, inject: slow },
+  'full-disk': { summary: 'a disk is full for 1 to 10 s', needs: 'small disks', inject: fullDisk },
+  clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, inject: clock },
+  'lost-disk': { summary: 'kill -9, then a restart on an empty directory', ...DISK, inject: lostDisk },
+  'old-copy': { summary: 'kill -9, then a restart on a copy from before the last start', ...DISK, inject: oldCopy },
+  'two-nodes': { summary: 'two nodes are killed or stalled at the same time', isExclusive: true, inject: twoNodes },
+  'rolling-restart': { summary: 'all nodes stop and start, one after the other', isExclusive: true, inject: rolling },
 } satisfies Record<string, Fault>;
 
 export type FaultName = keyof typeof TABLE;
@@ -69,49 +69,49 @@ export type FaultName = keyof typeof TABLE;
 export const FAULTS: Readonly<Record<FaultName, Fault>> = TABLE;
 export const FAULT_NAMES: readonly FaultName[] = Object.keys(TABLE) as FaultName[];
 
-async function restart({ victim, draw, wait }: Scene, signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> {
+async function restart({ victim, draw, wait }: FaultContext, signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> {
   const hasStruck = await victim.end(signal);
   await wait(draw.fraction() * 4000);
   await victim.start();
   return hasStruck;
 }
 
-async function stall(scene: Scene): Promise<boolean> {
+async function stall(scene: FaultContext): Promise<boolean> {
   return scene.victim.signal('SIGSTOP') && endStall(scene);
 }
 
-async function stallInWrite(scene: Scene): Promise<boolean> {
+async function stallInWrite(scene: FaultContext): Promise<boolean> {
   const { victim } = scene;
   victim.armStall();
   await watch(scene, WRITE_MS, () => !victim.isStallArmed);
   return !victim.disarmStall() && endStall(scene);
 }
 
-async function endStall(scene: Scene): Promise<boolean> {
+async function endStall(scene: FaultContext): Promise<boolean> {
   const { victim, draw, wait, note } = scene;
-  const [ms, isKilled] = [lasting(scene, 60_000), draw.below(4) === 0];
+  const [ms, isKilled] = [randomDurationMs(scene, 60_000), draw.below(4) === 0];
   note(`${victim.name} is suspended for up to ${ms} ms${isKilled ? ', and is then killed' : ''}`);
   await wait(ms);
   return isKilled ? restart(scene, 'SIGKILL') : victim.signal('SIGCONT');
 }
 
-function cut(scene: Scene): Promise<boolean> {
-  return hinder(scene, 'between', Infinity);
+function cut(scene: FaultContext): Promise<boolean> {
+  return disruptLinks(scene, 'between', Infinity);
 }
 
-function oneWay(scene: Scene): Promise<boolean> {
-  return hinder(scene, scene.draw.below(2) === 0 ? 'from' : 'to', Infinity);
+function oneWay(scene: FaultContext): Promise<boolean> {
+  return disruptLinks(scene, scene.draw.below(2) === 0 ? 'from' : 'to', Infinity);
 }
 
-function slow(scene: Scene): Promise<boolean> {
-  return hinder(scene, 'between', logUniform(scene.draw, 20, 2000));
+function slow(scene: FaultContext): Promise<boolean> {
+  return disruptLinks(scene, 'between', logUniform(scene.draw, 20, 2000));
 }
 
 /**
  * Blocks or delays the traffic on some links between nodes. When the fault ends, the connections are either reset or
  * the withheld bytes are delivered, with equal probability.
  */
-async function hinder(scene: Scene, way: 'between' | 'from' | 'to', delayMs: number): Promise<boolean> {
+async function disruptLinks(scene: FaultContext, way: 'between' | 'from' | 'to', delayMs: number): Promise<boolean> {
   const { ring, victim, others, draw, wait, note } = scene;
   const shape = draw.below(4);
   const near = shape === 0 && others.length > 2 ? [victim, ...others.slice(0, 1)] : [victim];
@@ -121,8 +121,8 @@ async function hinder(scene: Scene, way: 'between' | 'from' | 'to', delayMs: num
     ...(way === 'to' ? [] : [ring.network.wire(one, other)]),
     ...(way === 'from' ? [] : [ring.network.wire(other, one)]),
   ]);
-  const hindered = (): number => wires.reduce((sum, wire) => sum + wire.hindered, 0);
-  const [before, ms, isReset] = [hindered(), lasting(scene, 20_000), draw.below(2) === 0];
+  const hindered = (): number => wires.reduce((sum, wire) => sum + wire.delayedChunks, 0);
+  const [before, ms, isReset] = [hindered(), randomDurationMs(scene, 20_000), draw.below(2) === 0];
   const arrow = { between: '<->', from: '->', to: '<-' }[way];
   const effect = delayMs === Infinity ? 'is cut' : `takes ${delayMs} ms`;
   note(`${namesOf(near)} ${arrow} ${namesOf(far)} ${effect} for up to ${ms} ms${isReset ? ', and is then reset' : ''}`);
@@ -137,9 +137,9 @@ async function hinder(scene: Scene, way: 'between' | 'from' | 'to', delayMs: num
  * Fills a node's disk, and writes large values to use up the space left in its files. The fault's duration counts from
  * when the node reports that the disk is full.
  */
-async function fullDisk(scene: Scene): Promise<boolean> {
+async function fullDisk(scene: FaultContext): Promise<boolean> {
   const { victim, draw, note } = scene;
-  const [ms, takesReserve] = [lasting(scene, 10_000), draw.below(2) === 0];
+  const [ms, takesReserve] = [randomDurationMs(scene, 10_000), draw.below(2) === 0];
   victim.disk?.fill();
   using client = new NemesisClient([victim.port], draw.fork('filler'), true);
   const isFull = await watch(scene, 15_000, async () => {
@@ -157,10 +157,10 @@ async function fullDisk(scene: Scene): Promise<boolean> {
   return isFull;
 }
 
-async function clock(scene: Scene): Promise<boolean> {
+async function clock(scene: FaultContext): Promise<boolean> {
   const { victim, draw, wait, note } = scene;
   const offsetMs = logUniform(draw, 1000, HOUR_MS) * (draw.below(2) === 0 ? 1 : -1);
-  const ms = lasting(scene, 10_000);
+  const ms = randomDurationMs(scene, 10_000);
   note(`the clock of ${victim.name} is off by ${offsetMs} ms for up to ${ms} ms`);
   victim.setClock(offsetMs);
   const isOff = await watch(scene, WRITE_MS, async () => {
@@ -172,7 +172,7 @@ async function clock(scene: Scene): Promise<boolean> {
   return isOff;
 }
 
-function lostDisk(scene: Scene): Promise<boolean> {
+function lostDisk(scene: FaultContext): Promise<boolean> {
   return replaceDisk(scene, undefined);
 }
 
@@ -181,14 +181,14 @@ function lostDisk(scene: Scene): Promise<boolean> {
  * while, and then restores the copy. The peers can detect that the restored data is outdated: they have recorded the
  * node's restart, whereas the copy has no record of it.
  */
-async function oldCopy(scene: Scene): Promise<boolean> {
+async function oldCopy(scene: FaultContext): Promise<boolean> {
   const { victim, wait } = scene;
   const copy = join(victim.folder, 'old-copy');
   await victim.end('SIGTERM');
   rmSync(copy, { recursive: true, force: true });
   cpSync(victim.data, copy, { recursive: true });
   await victim.start();
-  await wait(lasting(scene, 10_000));
+  await wait(randomDurationMs(scene, 10_000));
   return replaceDisk(scene, copy);
 }
 
@@ -201,7 +201,7 @@ async function oldCopy(scene: Scene): Promise<boolean> {
  * After the replacement, it waits until a peer has detected the data loss, because the next fault might stop the peers.
  * It does not wait for the node's data to be rebuilt.
  */
-async function replaceDisk({ ring, victim, note }: Scene, copy: string | undefined): Promise<boolean> {
+async function replaceDisk({ ring, victim, note }: FaultContext, copy: string | undefined): Promise<boolean> {
   await ring.settle();
   const epoch = (await victim.status())?.ring?.epoch ?? Infinity;
   await victim.end('SIGKILL');
@@ -215,7 +215,7 @@ async function replaceDisk({ ring, victim, note }: Scene, copy: string | undefin
   });
 }
 
-async function twoNodes(scene: Scene): Promise<boolean> {
+async function twoNodes(scene: FaultContext): Promise<boolean> {
   const strikes = [scene.victim, ...scene.others.slice(0, 1)].map((victim) => {
     const own = { ...scene, victim, draw: scene.draw.fork(victim.name), longestMs: Math.min(scene.longestMs, 10_000) };
     if (own.draw.below(3) === 0) return stall(own);
@@ -226,7 +226,7 @@ async function twoNodes(scene: Scene): Promise<boolean> {
 }
 
 /** A rolling restart without waiting for catch-up: each node stops as soon as the previous one is ready. */
-async function rolling({ victim, others, wait }: Scene): Promise<boolean> {
+async function rolling({ victim, others, wait }: FaultContext): Promise<boolean> {
   for (const machine of [victim, ...others]) {
     if (!(await wait(0))) return false;
     await machine.end('SIGTERM');
@@ -236,7 +236,7 @@ async function rolling({ victim, others, wait }: Scene): Promise<boolean> {
 }
 
 /** Resolves to whether `holds` becomes true within `ms`. */
-async function watch({ wait }: Scene, ms: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+async function watch({ wait }: FaultContext, ms: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
   const untilMs = performance.now() + ms;
   do {
     if (await holds()) return true;
@@ -244,13 +244,13 @@ async function watch({ wait }: Scene, ms: number, holds: () => boolean | Promise
   return false;
 }
 
-function lasting({ draw, longestMs }: Scene, mostMs: number): number {
-  return logUniform(draw, 1000, Math.min(mostMs, longestMs));
+function randomDurationMs({ draw, longestMs }: FaultContext, maxMs: number): number {
+  return logUniform(draw, 1000, Math.min(maxMs, longestMs));
 }
 
-/** Returns a random integer between `least` and `most`, in which each order of magnitude is equally likely. */
-function logUniform(draw: Random, least: number, most: number): number {
-  return Math.round(least * (most / least) ** draw.fraction());
+/** Returns a random integer between `min` and `max`, in which each order of magnitude is equally likely. */
+function logUniform(draw: Random, min: number, max: number): number {
+  return Math.round(min * (max / min) ** draw.fraction());
 }
 
 function namesOf(machines: readonly Machine[]): string {

@@ -18,9 +18,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { codeOf } from '@torc/server/process/error-code';
+import { errorCodeOf } from '@torc/server/process/error-code';
 import type { Status } from '@torc/server/status';
-import { launchIn } from '../../processes/launch.ts';
+import { launchCommandFor } from '../../processes/launch.ts';
 import { RawClient } from '../../clients/raw-client.ts';
 import { until } from '../../until.ts';
 import type { Network } from './network.ts';
@@ -87,7 +87,7 @@ export class Machine {
 
   /** Starts the node's process, and resolves when the node is ready to serve. */
   async start(): Promise<void> {
-    const { file, args, cwd, ready } = await launchIn(this.data, this.#flags);
+    const { file, args, cwd, ready } = await launchCommandFor(this.data, this.#flags);
     const start = { fromMs: Date.now(), toMs: Number.POSITIVE_INFINITY };
     this.#starts.push(start);
     // The compile cache speeds up restarts.
@@ -165,7 +165,7 @@ export class Machine {
       unlinkSync(join(this.folder, 'stall'));
       return true;
     } catch (error) {
-      if (codeOf(error) !== 'ENOENT') throw error;
+      if (errorCodeOf(error) !== 'ENOENT') throw error;
       return false;
     }
   }

@@ -1,6 +1,6 @@
 /** The links between the nodes of a nemesis run, with one proxy for each ordered pair of nodes. */
-import { freeRow } from '../../processes/free-ports.ts';
-import { Proxy, Wire } from './proxy.ts';
+import { freePortRange } from '../../processes/free-ports.ts';
+import { Proxy, LinkDirection } from './proxy.ts';
 
 interface Route {
   readonly from: number;
@@ -11,7 +11,7 @@ interface Route {
 
 /** The proxied links between the nodes of a fault injection run. Its methods identify nodes by index, starting at 0. */
 export class Network implements Disposable {
-  readonly #wires = new Map<string, Wire>();
+  readonly #wires = new Map<string, LinkDirection>();
   readonly #routes: Route[] = [];
 
   /**
@@ -23,15 +23,19 @@ export class Network implements Disposable {
     for (const from of peerPorts.keys()) {
       for (const [to, target] of peerPorts.entries()) {
         if (to === from) continue;
-        const proxy = new Proxy({ own: await freeRow(1), target }, network.wire(from, to), network.wire(to, from));
+        const proxy = new Proxy(
+          { own: await freePortRange(1), target },
+          network.wire(from, to),
+          network.wire(to, from),
+        );
         network.#routes.push({ from, to, target, proxy });
       }
     }
     return network;
   }
 
-  wire(from: number, to: number): Wire {
-    const wire = this.#wires.get(`${from} ${to}`) ?? new Wire();
+  wire(from: number, to: number): LinkDirection {
+    const wire = this.#wires.get(`${from} ${to}`) ?? new LinkDirection();
     this.#wires.set(`${from} ${to}`, wire);
     return wire;
   }

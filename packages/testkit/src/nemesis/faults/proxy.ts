@@ -1,7 +1,8 @@
 /**
  * A TCP proxy on the loopback interface that injects network faults into the connections from one node to another. It
- * can delay or block the traffic in each direction separately (`Wire`). Blocking behaves like packet loss under TCP:
- * nothing arrives, not even the closing of a connection, and all withheld data arrives once the block is lifted.
+ * can delay or block the traffic in each direction separately (`LinkDirection`). Blocking behaves like packet loss
+ * under TCP: nothing arrives, not even the closing of a connection, and all withheld data arrives once the block is
+ * lifted.
  */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -13,12 +14,12 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 const MAX_HELD_BYTES = 1024 * 1024;
 
 /** All traffic in one direction between two nodes, regardless of which one opened the connection. */
-export class Wire {
+export class LinkDirection {
   /**
    * The number of data chunks that were delayed in this direction. Used to check that an injected network fault took
    * effect.
    */
-  hindered = 0;
+  delayedChunks = 0;
   readonly streams = new Set<Stream>();
   #delayMs = 0;
 
@@ -38,7 +39,7 @@ export class Proxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  constructor(ports: { readonly own: number; readonly target: number }, forth: Wire, back: Wire) {
+  constructor(ports: { readonly own: number; readonly target: number }, forth: LinkDirection, back: LinkDirection) {
     this.port = ports.own;
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
       const far = connect({ host: '127.0.0.1', port: ports.target, allowHalfOpen: true, noDelay: true });
@@ -76,12 +77,12 @@ interface Parcel {
 class Stream {
   readonly #from: Socket;
   readonly #to: Socket;
-  readonly #wire: Wire;
+  readonly #wire: LinkDirection;
   readonly #held: Parcel[] = [];
   #heldBytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(from: Socket, to: Socket, wire: Wire) {
+  constructor(from: Socket, to: Socket, wire: LinkDirection) {
     this.#from = from;
     this.#to = to;
     this.#wire = wire;
@@ -111,7 +112,7 @@ class Stream {
   #take(content: Parcel['content']): void {
     if (typeof content !== 'string') {
       this.#heldBytes += content.length;
-      if (this.#wire.delayMs > 0) this.#wire.hindered += 1;
+      if (this.#wire.delayMs > 0) this.#wire.delayedChunks += 1;
     }
     this.#held.push({ sinceMs: performance.now(), content });
     this.flush();

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../processes/free-ports.ts';
-import { shardedUnlessChosen } from '../../processes/layout-flags.ts';
+import { defaultShardingFlags } from '../../processes/layout-flags.ts';
 import { Machine } from './machine.ts';
 import { Network } from './network.ts';
 
@@ -58,7 +58,7 @@ export class NemesisRing {
         peers,
         '--port',
         String(port),
-        ...shardedUnlessChosen(flags),
+        ...defaultShardingFlags(flags),
         ...flags,
       ];
       const options = { index, name, port, folder: join(this.folder, name), flags: own, hasSmallDisk: hasSmallDisks };

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmdirSync, rmSync, statfsSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { codeOf } from '@torc/server/process/error-code';
+import { errorCodeOf } from '@torc/server/process/error-code';
 
 const MIB = 1024 * 1024;
 const ROOMY_BYTES = 2048 * MIB;
@@ -15,7 +15,7 @@ const SLACK_BYTES = 16 * MIB;
 const ZEROS = new Uint8Array(MIB);
 
 /** Returns the reason why this process cannot mount a tmpfs, or `undefined` if it can. */
-export function whyNoSmallDisk(): string | undefined {
+export function whyTmpfsIsUnavailable(): string | undefined {
   const folder = mkdtempSync(join(tmpdir(), 'torc-mount-'));
   const { status, error, stderr } = spawnSync('mount', ['-t', 'tmpfs', 'tmpfs', folder], { encoding: 'utf8' });
   if (status === 0) execFileSync('umount', [folder]);
@@ -49,7 +49,7 @@ export class SmallDisk implements Disposable {
     try {
       for (;;) writeSync(ballast, ZEROS);
     } catch (error) {
-      if (codeOf(error) !== 'ENOSPC') throw error;
+      if (errorCodeOf(error) !== 'ENOSPC') throw error;
     } finally {
       closeSync(ballast);
     }

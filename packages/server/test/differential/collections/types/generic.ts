@@ -3,7 +3,7 @@ import type { Suite } from '../suite.ts';
 
 const FAR_AHEAD = '4102444800';
 
-export const GENERIC: Suite = {
+export const GENERIC_SUITE: Suite = {
   group: 'generic',
   type: 'string',
   borrows: [

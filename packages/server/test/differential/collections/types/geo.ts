@@ -1,22 +1,22 @@
 /** Generates and compares the geospatial commands. */
-import { type Draw, STRING_KEY } from '../draw.ts';
-import type { Suite, Words } from '../suite.ts';
+import { type ArgumentGenerator, STRING_KEY } from '../argument-generator.ts';
+import type { Suite, CommandWords } from '../suite.ts';
 
 /** Mostly within one region, so that searches find members, and sometimes anywhere. */
-function degrees(draw: Draw, max: number): string {
+function degrees(draw: ArgumentGenerator, max: number): string {
   const { random } = draw;
   if (random.chance(75)) return String(random.int(20_000) / 1000);
   return String((random.int(2_000_001) / 1_000_000 - 1) * max);
 }
 
-const longitude = (draw: Draw): string => degrees(draw, 180);
-const latitude = (draw: Draw): string => degrees(draw, 85.05112878);
+const longitude = (draw: ArgumentGenerator): string => degrees(draw, 180);
+const latitude = (draw: ArgumentGenerator): string => degrees(draw, 85.05112878);
 
 /**
  * The last digits of a stored distance depend on the implementation of sine and cosine, so the destination is deleted.
  * `collections/sorted-sets.long.test.ts` compares these distances.
  */
-function dropDistances(sent: Words): Words[] {
+function dropDistances(sent: CommandWords): CommandWords[] {
   const at = sent.findIndex((word) => word.toLowerCase() === 'storedist');
   const key = sent[sent[0]?.toLowerCase() === 'geosearchstore' ? 1 : at + 1];
   return at < 0 || key === undefined ? [] : [['DEL', key]];

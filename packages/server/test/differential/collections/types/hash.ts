@@ -1,5 +1,5 @@
 /** Generates and compares the commands on hashes. */
-import { sameShape, scanStep, UNORDERED, UNORDERED_PAIRS } from '../../rule.ts';
+import { sameShape, scanPageRule, UNORDERED, UNORDERED_PAIRS } from '../../rule.ts';
 import type { Suite } from '../suite.ts';
 
 export const HASH: Suite = {
@@ -23,7 +23,7 @@ export const HASH: Suite = {
     hgetall: UNORDERED_PAIRS,
     hkeys: UNORDERED,
     hvals: UNORDERED,
-    hscan: scanStep(2),
+    hscan: scanPageRule(2),
     hrandfield: sameShape('the result is random'),
   },
 };

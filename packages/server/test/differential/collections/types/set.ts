@@ -1,7 +1,7 @@
 /** Generates and compares the commands on sets. */
 import type { ReplyTree } from '../../reply-tree.ts';
-import { sameShape, scanStep, UNORDERED } from '../../rule.ts';
-import type { Draw } from '../draw.ts';
+import { sameShape, scanPageRule, UNORDERED } from '../../rule.ts';
+import type { ArgumentGenerator } from '../argument-generator.ts';
 import type { Suite } from '../suite.ts';
 
 export const SET: Suite = {
@@ -24,7 +24,7 @@ export const SET: Suite = {
     sunion: UNORDERED,
     sinter: UNORDERED,
     sdiff: UNORDERED,
-    sscan: scanStep(1),
+    sscan: scanPageRule(1),
     spop: sameShape('the result is random'),
     srandmember: sameShape('the result is random'),
   },
@@ -36,11 +36,11 @@ export const SET: Suite = {
   },
 };
 
-function sortedKey(draw: Draw): string {
+function sortedKey(draw: ArgumentGenerator): string {
   return draw.random.chance(50) ? draw.key() : draw.keyOf(draw.random.pick(['list', 'sorted-set']));
 }
 
-function sortRange(draw: Draw): string[] {
+function sortRange(draw: ArgumentGenerator): string[] {
   return [...draw.maybe('DESC'), ...draw.maybe('LIMIT', draw.integer(), draw.integer())];
 }
 

@@ -1,23 +1,23 @@
 /** Generates and compares the commands on sorted sets. */
 import { line, type ReplyTree } from '../../reply-tree.ts';
-import { type Rule, sameShape, scanStep } from '../../rule.ts';
-import type { Draw } from '../draw.ts';
-import type { Suite, Words } from '../suite.ts';
+import { type DifferenceRule, sameShape, scanPageRule } from '../../rule.ts';
+import type { ArgumentGenerator } from '../argument-generator.ts';
+import type { Suite, CommandWords } from '../suite.ts';
 
 const ODD_SCORES = ['', '(', ' 2', '0x10', '1e400', '1e-400', '4.9e-324', '1e17', '9007199254740993', '-infinity'];
 
 /** All scores of this key are equal. Otherwise Redis's answer to a range of names depends on chance. */
 export const LEX_KEY = '{t}names';
 
-const ZERO_SIGN: Rule = {
+const ZERO_SIGN: DifferenceRule = {
   why: 'a score of -0 is stored as 0, which Redis does only while a sorted set is small',
   allows: (torc, redis) => line(torc).replaceAll('"-0"', '"0"') === line(redis).replaceAll('"-0"', '"0"'),
 };
 
 /** In a small sorted set, Redis's ZSCAN also prints large integers without an exponent. */
-const SCAN: Rule = {
-  ...scanStep(2),
-  allows: (torc, redis, sent) => scanStep(2).allows(withPlainScores(torc), withPlainScores(redis), sent),
+const SCAN: DifferenceRule = {
+  ...scanPageRule(2),
+  allows: (torc, redis, sent) => scanPageRule(2).allows(withPlainScores(torc), withPlainScores(redis), sent),
 };
 
 function withPlainScores(reply: ReplyTree): ReplyTree {
@@ -32,12 +32,12 @@ const RETURN_STORED_SCORES =
   'bzmpop bzpopmax bzpopmin zadd zdiff zincrby zinter zmpop zmscore zpopmax zpopmin zrange zrangebyscore zrevrange ' +
   'zrevrangebyscore zscore zunion';
 
-function score(draw: Draw): string {
+function score(draw: ArgumentGenerator): string {
   return draw.random.chance(5) ? draw.random.pick(ODD_SCORES) : draw.double();
 }
 
 /** The bounds of a range, mostly in ascending order. */
-function bounds(draw: Draw, by: string): string[] {
+function bounds(draw: ArgumentGenerator, by: string): string[] {
   const { random } = draw;
   if (by === 'RANK') return [draw.integer(), draw.integer()];
   if (by === 'BYLEX') {
@@ -48,11 +48,11 @@ function bounds(draw: Draw, by: string): string[] {
   return scores.map((text) => (random.chance(30) ? `(${text}` : text));
 }
 
-function limit(draw: Draw): Words {
+function limit(draw: ArgumentGenerator): CommandWords {
   return draw.maybe('LIMIT', String(draw.random.int(6) - 1), draw.integer());
 }
 
-function range(by: string, isReverse = false, hasOptions = true): (draw: Draw) => Words {
+function range(by: string, isReverse = false, hasOptions = true): (draw: ArgumentGenerator) => CommandWords {
   return (draw) => {
     const ends = bounds(draw, by);
     const options = hasOptions ? [...limit(draw), ...(by === 'BYLEX' ? [] : draw.maybe('WITHSCORES'))] : [];
@@ -60,14 +60,14 @@ function range(by: string, isReverse = false, hasOptions = true): (draw: Draw) =
   };
 }
 
-function anyRange(draw: Draw): Words {
+function anyRange(draw: ArgumentGenerator): CommandWords {
   const by = draw.random.pick(['RANK', 'BYSCORE', 'BYLEX']);
   const reverse = draw.maybe('REV');
   const words = range(by, reverse.length > 0, draw.random.chance(by === 'RANK' ? 30 : 70))(draw);
   return [...words, ...(by === 'RANK' ? [] : [by]), ...reverse];
 }
 
-function combination(draw: Draw): Words {
+function combination(draw: ArgumentGenerator): CommandWords {
   const keys = draw.several(3, () => (draw.random.chance(20) ? draw.keyOf('set') : draw.key()));
   return [
     String(keys.length),

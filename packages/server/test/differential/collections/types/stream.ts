@@ -3,9 +3,9 @@
  * are tested in `server/test/collections/streams.long.test.ts`.
  */
 import { line, type ReplyTree } from '../../reply-tree.ts';
-import type { Rule } from '../../rule.ts';
-import type { Draw } from '../draw.ts';
-import type { Suite, Words } from '../suite.ts';
+import type { DifferenceRule } from '../../rule.ts';
+import type { ArgumentGenerator } from '../argument-generator.ts';
+import type { Suite, CommandWords } from '../suite.ts';
 
 const MAX = '18446744073709551615';
 const ODD_IDS = [
@@ -46,7 +46,7 @@ const GROUP_COMMANDS = [
   'xgroup|setid',
 ];
 
-const QUOTED_NAMES: Rule = {
+const QUOTED_NAMES: DifferenceRule = {
   why: 'Torc escapes and shortens the names that it quotes in an error, and Redis cuts them at a NUL',
   allows(torc, redis, sent) {
     const unquoted = (reply: ReplyTree): string => line(reply).replaceAll(/'[^']*'/g, "''");
@@ -117,24 +117,24 @@ export const STREAM: Suite = {
   },
 };
 
-function group({ random }: Draw): string {
+function group({ random }: ArgumentGenerator): string {
   return random.pick(random.chance(85) ? ['g', 'g', 'h'] : ['', 'streams', 'g'.repeat(150)]);
 }
 
-function fields(draw: Draw): Words {
+function fields(draw: ArgumentGenerator): CommandWords {
   return draw.several(3, () => [draw.element(), draw.element()]);
 }
 
-function id({ random }: Draw): string {
+function id({ random }: ArgumentGenerator): string {
   if (random.chance(92)) return `5-${random.int(random.pick([4, 12, 40]))}`;
   return random.pick(random.chance(60) ? ODD_IDS : INVALID_IDS);
 }
 
-function bound(draw: Draw, open: string): string {
+function bound(draw: ArgumentGenerator, open: string): string {
   return draw.random.chance(55) ? open : draw.maybe('(').join('') + id(draw);
 }
 
-function trimming(draw: Draw): Words {
+function trimming(draw: ArgumentGenerator): CommandWords {
   const { random } = draw;
   const options = [...(random.chance(10) ? ['LIMIT', draw.integer()] : []), ...policy(draw)];
   if (random.chance(15)) return ['MAXLEN', '~', '100000', ...options];
@@ -143,21 +143,21 @@ function trimming(draw: Draw): Words {
 }
 
 /** Mostly one policy for references or none, and sometimes two. */
-function policy(draw: Draw): Words {
+function policy(draw: ArgumentGenerator): CommandWords {
   const { random } = draw;
   if (random.chance(30)) return [];
   return draw.several(random.chance(95) ? 1 : 2, () => random.pick(['ACKED', 'acked', 'DELREF', 'KEEPREF']));
 }
 
-function deletion(draw: Draw): Words {
+function deletion(draw: ArgumentGenerator): CommandWords {
   const { random } = draw;
   const ids = draw.several(5, () => id(draw));
   const list = ['IDS', random.chance(93) ? String(ids.length) : draw.integer(), ...ids];
   return random.chance(85) ? [...policy(draw), ...list] : [...list, ...policy(draw)];
 }
 
-function claimOption(draw: Draw): Words {
-  return draw.random.pick<Words>([
+function claimOption(draw: ArgumentGenerator): CommandWords {
+  return draw.random.pick<CommandWords>([
     [],
     ['FORCE'],
     ['FORCE'],
@@ -169,7 +169,7 @@ function claimOption(draw: Draw): Words {
   ]);
 }
 
-function streams(draw: Draw, symbol: string): Words {
+function streams(draw: ArgumentGenerator, symbol: string): CommandWords {
   const { random } = draw;
   const keys = draw.several(random.chance(70) ? 1 : 3, () => draw.key());
   const special = (): string => (random.chance(symbol === '>' ? 95 : 50) ? symbol : random.pick(['$', '>', '+', '+']));
@@ -191,7 +191,7 @@ function withoutNewerFields(reply: ReplyTree): ReplyTree {
 }
 
 /** Accepts nearly equal Unix times anywhere, nearly equal idle times where `isIdle` says, and any radix tree sizes. */
-function timesAt(isIdle: (path: readonly number[]) => boolean): Rule {
+function timesAt(isIdle: (path: readonly number[]) => boolean): DifferenceRule {
   const agree = (torc: ReplyTree, redis: ReplyTree, path: readonly number[]): boolean => {
     if (torc.kind !== redis.kind || torc.parts.length !== redis.parts.length) return false;
     if (torc.kind === ':' && (isIdle(path) || Number(redis.text) > 1e12)) {

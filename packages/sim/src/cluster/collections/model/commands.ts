@@ -3,8 +3,16 @@
  * arrays, and shares no code with the real commands.
  */
 import { assert } from '@torc/base/assert';
-import { bounds, byName, type Entry, type Keys, type ModelCommand, ModelError, pairsOf } from './keys.ts';
-import type { Result, StreamData, Words } from './keys.ts';
+import {
+  sliceBounds,
+  compareByName,
+  type NameValuePair,
+  type ModelKeyspace,
+  type ModelCommand,
+  ModelError,
+  toNameValuePairs,
+} from './keyspace.ts';
+import type { ModelReply, StreamData, CommandArgs } from './keyspace.ts';
 
 type Commands = Readonly<Record<string, ModelCommand>>;
 
@@ -34,15 +42,15 @@ const GENERIC: Commands = {
   },
 };
 
-const listAt = (keys: Keys, key: string | undefined): Words => keys.get(key, 'list') ?? [];
+const listAt = (keys: ModelKeyspace, key: string | undefined): CommandArgs => keys.get(key, 'list') ?? [];
 
-function popLeft(keys: Keys, key: string | undefined, count: number): Words {
+function popLeft(keys: ModelKeyspace, key: string | undefined, count: number): CommandArgs {
   const list = listAt(keys, key);
   keys.set(key, 'list', list.slice(count));
   return list.slice(0, count);
 }
 
-function moveLeftToRight(keys: Keys, [from, to]: Words): Result {
+function moveLeftToRight(keys: ModelKeyspace, [from, to]: CommandArgs): ModelReply {
   const [element] = listAt(keys, from);
   if (element === undefined) return null;
   keys.set(to, 'list', [...listAt(keys, to), element]);
@@ -50,7 +58,7 @@ function moveLeftToRight(keys: Keys, [from, to]: Words): Result {
   return element;
 }
 
-function setList(keys: Keys, key: string | undefined, list: Words): number {
+function setList(keys: ModelKeyspace, key: string | undefined, list: CommandArgs): number {
   keys.set(key, 'list', list);
   return list.length;
 }
@@ -73,20 +81,20 @@ const LIST: Commands = {
   },
   LTRIM(keys, [key, start, stop]) {
     const list = listAt(keys, key);
-    setList(keys, key, list.slice(...bounds(list.length, start, stop)));
+    setList(keys, key, list.slice(...sliceBounds(list.length, start, stop)));
     return 'OK';
   },
   LINDEX: (keys, [key, index]) => listAt(keys, key).at(Number(index)) ?? null,
   LRANGE: (keys, [key]) => listAt(keys, key),
 };
 
-function byScore(a: Entry, b: Entry): number {
-  return Number(a[1]) - Number(b[1]) || byName(a, b);
+function byScore(a: NameValuePair, b: NameValuePair): number {
+  return Number(a[1]) - Number(b[1]) || compareByName(a, b);
 }
 
 /** Edits a hash or a sorted set as a map, and returns the number of entries that it gained. */
 function edit(
-  keys: Keys,
+  keys: ModelKeyspace,
   key: string | undefined,
   type: 'hash' | 'zset',
   change: (map: Map<string, string>) => void,
@@ -94,17 +102,22 @@ function edit(
   const map = new Map(keys.get(key, type));
   const before = map.size;
   change(map);
-  keys.set(key, type, [...map].sort(type === 'hash' ? byName : byScore));
+  keys.set(key, type, [...map].sort(type === 'hash' ? compareByName : byScore));
   return map.size - before;
 }
 
-function putAll(keys: Keys, key: string | undefined, type: 'hash' | 'zset', entries: readonly Entry[]): number {
+function putAll(
+  keys: ModelKeyspace,
+  key: string | undefined,
+  type: 'hash' | 'zset',
+  entries: readonly NameValuePair[],
+): number {
   return edit(keys, key, type, (map) => {
     for (const [name, value] of entries) map.set(name, value);
   });
 }
 
-function deleteAll(keys: Keys, key: string | undefined, type: 'hash' | 'zset', names: Words): number {
+function deleteAll(keys: ModelKeyspace, key: string | undefined, type: 'hash' | 'zset', names: CommandArgs): number {
   return Math.abs(
     edit(keys, key, type, (map) => {
       for (const name of names) map.delete(name);
@@ -113,7 +126,7 @@ function deleteAll(keys: Keys, key: string | undefined, type: 'hash' | 'zset', n
 }
 
 const HASH: Commands = {
-  HSET: (keys, [key, ...words]) => putAll(keys, key, 'hash', pairsOf(words)),
+  HSET: (keys, [key, ...words]) => putAll(keys, key, 'hash', toNameValuePairs(words)),
   HDEL: (keys, [key, ...fields]) => deleteAll(keys, key, 'hash', fields),
   HINCRBY(keys, [key, field = '', step]) {
     const sum = Number(new Map(keys.get(key, 'hash')).get(field) ?? 0) + Number(step);
@@ -124,10 +137,10 @@ const HASH: Commands = {
   HGETALL: (keys, [key]) => (keys.get(key, 'hash') ?? []).flat(),
 };
 
-const setAt = (keys: Keys, key: string | undefined): Words => keys.get(key, 'set') ?? [];
+const setAt = (keys: ModelKeyspace, key: string | undefined): CommandArgs => keys.get(key, 'set') ?? [];
 
 /** Returns the change in the number of members. */
-function setMembers(keys: Keys, key: string | undefined, members: Words): number {
+function setMembers(keys: ModelKeyspace, key: string | undefined, members: CommandArgs): number {
   const before = setAt(keys, key).length;
   keys.set(key, 'set', [...new Set(members)].sort());
   return Math.abs(setAt(keys, key).length - before);
@@ -150,9 +163,9 @@ const SET: Commands = {
   SMEMBERS: (keys, [key]) => setAt(keys, key),
 };
 
-const zsetAt = (keys: Keys, key: string | undefined): readonly Entry[] => keys.get(key, 'zset') ?? [];
+const zsetAt = (keys: ModelKeyspace, key: string | undefined): readonly NameValuePair[] => keys.get(key, 'zset') ?? [];
 
-function removeRanks(keys: Keys, key: string | undefined, from: number, to: number): readonly Entry[] {
+function removeRanks(keys: ModelKeyspace, key: string | undefined, from: number, to: number): readonly NameValuePair[] {
   const entries = zsetAt(keys, key);
   keys.set(key, 'zset', entries.toSpliced(from, to - from));
   return entries.slice(from, to);
@@ -164,7 +177,7 @@ const SORTED_SET: Commands = {
       keys,
       key,
       'zset',
-      pairsOf(words).map(([score, member]) => [member, score]),
+      toNameValuePairs(words).map(([score, member]) => [member, score]),
     ),
   ZREM: (keys, [key, ...members]) => deleteAll(keys, key, 'zset', members),
   ZPOPMIN: (keys, [key, count]) => removeRanks(keys, key, 0, Number(count)).flat(),
@@ -173,7 +186,7 @@ const SORTED_SET: Commands = {
     return key === undefined ? null : [key, ...removeRanks(keys, key, 0, 1).flat()];
   },
   ZREMRANGEBYRANK: (keys, [key, start, stop]) =>
-    removeRanks(keys, key, ...bounds(zsetAt(keys, key).length, start, stop)).length,
+    removeRanks(keys, key, ...sliceBounds(zsetAt(keys, key).length, start, stop)).length,
   ZUNIONSTORE(keys, [to, , ...sources]) {
     const sums = new Map<string, string>();
     for (const [member, score] of sources.flatMap((key) => zsetAt(keys, key))) {
@@ -193,9 +206,9 @@ const SORTED_SET: Commands = {
   ZRANGE: (keys, [key]) => zsetAt(keys, key).flat(),
 };
 
-const streamAt = (keys: Keys, key: string | undefined): StreamData =>
+const streamAt = (keys: ModelKeyspace, key: string | undefined): StreamData =>
   keys.get(key, 'stream') ?? { entries: [], last: 0 };
-const shownEntry = ([sequence, value]: Entry): Result => [`0-${sequence}`, ['f', value]];
+const shownEntry = ([sequence, value]: NameValuePair): ModelReply => [`0-${sequence}`, ['f', value]];
 
 function groupOf({ group }: StreamData): NonNullable<StreamData['group']> {
   if (group === undefined) throw new ModelError('NOGROUP');
@@ -250,7 +263,7 @@ const STREAM: Commands = {
 const COMMANDS: Commands = { ...GENERIC, ...LIST, ...HASH, ...SET, ...SORTED_SET, ...STREAM };
 
 /** Runs a command on `keys`, and returns its reply. */
-export function runModel(keys: Keys, [name = '', ...args]: Words): Result {
+export function runModelCommand(keys: ModelKeyspace, [name = '', ...args]: CommandArgs): ModelReply {
   const command = COMMANDS[name];
   assert(command !== undefined, `the model has the command ${name}`);
   try {
@@ -262,12 +275,12 @@ export function runModel(keys: Keys, [name = '', ...args]: Words): Result {
 }
 
 /** Removes from a real reply what the model leaves open: the order of hashes and sets, and times. */
-export function normalize([name]: Words, result: Result): Result {
+export function normalizeReply([name]: CommandArgs, result: ModelReply): ModelReply {
   if (!Array.isArray(result)) return result;
-  if (name === 'SMEMBERS') return (result as Words).toSorted();
+  if (name === 'SMEMBERS') return (result as CommandArgs).toSorted();
   if (name === 'HGETALL')
-    return pairsOf(result as Words)
-      .sort(byName)
+    return toNameValuePairs(result as CommandArgs)
+      .sort(compareByName)
       .flat();
-  return name === 'XPENDING' ? (result as readonly Words[]).map(([id]) => id as string) : (result as Result);
+  return name === 'XPENDING' ? (result as readonly CommandArgs[]).map(([id]) => id as string) : (result as ModelReply);
 }

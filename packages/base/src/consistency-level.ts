@@ -1,0 +1,76 @@
+/**
+ * Consistency levels: how many replicas must acknowledge a write or respond to a read (`docs/using/consistency.md`).
+ * A level is a name from a fixed set, or a replica count, as in a client's `r=` and `w=`.
+ *
+ * `session` is not a level but an option on a read: the client sends the version that it has seen, and the reply must
+ * be at least that new. The level still determines how many replicas respond.
+ */
+
+/** A name's index is its code in peer messages, so add new names at the end and never reorder them. */
+export const NAMED_LEVELS = [
+  'one',
+  'two',
+  'three',
+  'quorum',
+  'strict',
+  'all',
+  'local_one',
+  'local_quorum',
+  'each_quorum',
+] as const;
+
+export type NamedLevel = (typeof NAMED_LEVELS)[number];
+
+/** A named level, or an exact number of replicas. */
+export type Level = NamedLevel | number;
+
+export const MAX_REPLICAS = 16;
+
+/** The text is not a valid consistency level. The message lists the valid ones. */
+export class LevelError extends Error {
+  override readonly name = 'LevelError';
+}
+
+const SESSION = 'session';
+/** In an encoded level, this bit marks a replica count. Without it, the byte is an index into `NAMED_LEVELS`. */
+const NUMERIC = 0x80;
+
+/** Parses a level such as `quorum`, `LOCAL_ONE` or `2`. Throws a `LevelError` if it is invalid. */
+export function parseLevel(text: string): Level {
+  const word = text.toLowerCase();
+  const named = NAMED_LEVELS.find((name) => name === word);
+  if (named !== undefined) return named;
+  if (word === SESSION) {
+    throw new LevelError(
+      '"session" is valid only for reads: use it as the read level, or append it to another read level, as in "one+session"',
+    );
+  }
+  const count = /^\d{1,3}$/.test(word) ? Number(word) : 0;
+  if (count >= 1 && count <= MAX_REPLICAS) return count;
+  throw new LevelError(
+    `unknown consistency level "${text}": use ${NAMED_LEVELS.join(', ')}, or a number from 1 to ${MAX_REPLICAS}`,
+  );
+}
+
+/** The inverse of `parseLevel`. */
+export function levelText(level: Level): string {
+  return String(level);
+}
+
+/** Encodes a level as one byte for peer messages. */
+export function encodeLevel(level: Level): number {
+  return typeof level === 'number' ? NUMERIC | level : NAMED_LEVELS.indexOf(level);
+}
+
+/** The inverse of `encodeLevel`. Returns `undefined` for an invalid byte. */
+export function decodeLevel(byte: number): Level | undefined {
+  if (byte < NUMERIC) return NAMED_LEVELS[byte];
+  const count = byte - NUMERIC;
+  return count >= 1 && count <= MAX_REPLICAS ? count : undefined;
+}
+
+/** Validates a level from external input, which may be any number. */
+export function isLevel(level: Level): boolean {
+  if (typeof level !== 'number') return NAMED_LEVELS.includes(level);
+  return Number.isInteger(level) && level >= 1 && level <= MAX_REPLICAS;
+}

@@ -1,0 +1,172 @@
+/** The connections of a backup or a restore: to the node that the user named, and directly to leaders if possible. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { connectionSetupOf } from '@torc/client/connection/setup';
+import { createDialer } from '@torc/client/socket';
+import type { BackupPlan, PlannedPartition } from '@torc/server/admin/backup-plan';
+import { AskError } from '@torc/server/net/ask-server';
+import { lookupHost } from '@torc/server/net/host-resolver';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { askNode, type NodeEndpoint } from '../ask-node.ts';
+import { CLIENT_PLATFORM } from '../client-platform.ts';
+import { BackupError, Interruption } from './backup-error.ts';
+import { sumBy } from './manifest.ts';
+
+const REPLY_TIMEOUT_MS = 30_000;
+const READ_BYTES: number = 512 * 1024;
+const RETRY_DELAYS_MS = [50, 200, 500, 1000, 2000, 4000, 8000, 8000, 8000];
+
+/** The errors that a retry cannot fix. */
+const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL) /;
+
+type Words = readonly (string | Uint8Array)[];
+
+export class NodeConnections {
+  readonly endpoint: NodeEndpoint;
+  /** The bytes of the requests and replies that went through `read`, without their framing. */
+  transferredBytes = 0;
+  readonly #address: string;
+  readonly #machine = { ...CLIENT_PLATFORM, dial: createDialer(lookupHost, new Uint8Array(READ_BYTES)) };
+  readonly #pipelines = new Map<string, Pipeline>();
+  /** The other members that cannot be used directly. */
+  readonly #failed = new Set<string>();
+  #isCancelled = false;
+
+  constructor({ host, port, credentials }: NodeEndpoint) {
+    this.endpoint = { host, port, credentials };
+    this.#address = addressOf(host, port);
+  }
+
+  /** Like `plan`, for the first request. It rejects with an `AskError` that explains a wrong address or password. */
+  async firstPlan(): Promise<BackupPlan> {
+    const reply = await askNode(this.endpoint, this.#planWords(), REPLY_TIMEOUT_MS);
+    if (!(reply instanceof ErrorReply)) return planIn(reply);
+    const isOld = reply.text.startsWith('ERR unknown command');
+    const problem = isOld ? 'is not a Torc node, or runs a release without torc backup' : `refused: ${reply.text}`;
+    throw new AskError(`${this.#address} ${problem}`);
+  }
+
+  async plan(): Promise<BackupPlan> {
+    return planIn(await this.ask(this.#planWords()));
+  }
+
+  /** Rejects with an `Interruption` if a retry may succeed, and otherwise with a `BackupError`. */
+  async ask(words: Words): Promise<Reply> {
+    this.throwIfCancelled();
+    return this.#askAt(this.#address, words);
+  }
+
+  /**
+   * Like `ask`, for a repeatable request that names a snapshot. It goes directly to the leader, unless that has failed
+   * before. If the leader's address leads to another ring from here, that ring does not know the snapshot.
+   */
+  async read(share: PlannedPartition, words: Words): Promise<Reply> {
+    this.throwIfCancelled();
+    const address = this.#directTo(share);
+    let reply: Reply | undefined;
+    if (address !== undefined) {
+      try {
+        reply = await this.#askAt(address, words);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+        this.#failed.add(address);
+      }
+    }
+    reply ??= await this.ask(words);
+    this.transferredBytes += payloadBytes(words) + payloadBytes(reply);
+    return reply;
+  }
+
+  /**
+   * Sends a request to every member that can be reached, so that its effect survives the loss of a node. The cluster id
+   * is appended, and failures are ignored.
+   */
+  async broadcast({ clusterId, others }: BackupPlan, words: Words): Promise<void> {
+    const addresses = others.map(({ host, port }) => addressOf(host, port)).filter((one) => !this.#failed.has(one));
+    const request = clusterId === null ? words : [...words, clusterId];
+    await Promise.allSettled([this.#address, ...addresses].map((address) => this.#askAt(address, request)));
+  }
+
+  /** Frees a snapshot, even after `cancel`. A failure is ignored, because the snapshot then expires. */
+  async releaseSnapshot(share: PlannedPartition, words: Words): Promise<void> {
+    await Promise.allSettled([this.#askAt(this.#directTo(share) ?? this.#address, words)]);
+  }
+
+  /** Makes all further requests fail with a `BackupError`. */
+  cancel(): void {
+    this.#isCancelled = true;
+  }
+
+  throwIfCancelled(): void {
+    if (this.#isCancelled) throw new BackupError('stopped by a signal');
+  }
+
+  close(): void {
+    for (const pipeline of this.#pipelines.values()) pipeline.close();
+  }
+
+  #directTo({ leader }: PlannedPartition): string | undefined {
+    const address = leader && addressOf(leader.host, leader.port);
+    return address !== undefined && this.#failed.has(address) ? undefined : address;
+  }
+
+  #planWords(): Words {
+    return ['TORC.BACKUP', 'PLAN', ...(this.endpoint.credentials.tls === undefined ? [] : ['TLS'])];
+  }
+
+  async #askAt(address: string, words: Words): Promise<Reply> {
+    const pipeline = this.#pipelineTo(address);
+    const timer = setTimeout(() => pipeline.close(), REPLY_TIMEOUT_MS);
+    try {
+      const reply = await pipeline.ask(commandBytes(words), { isOver: false, onSend: () => {} });
+      if (!(reply instanceof ErrorReply)) return reply;
+      const message = `${address} answered: ${reply.text}`;
+      throw PERMANENT.test(reply.text) ? new BackupError(message) : new Interruption(message);
+    } catch (error) {
+      if (!(error instanceof ConnectionLost)) throw error;
+      throw new Interruption(`the request to ${address} failed: ${error.message}`);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #pipelineTo(address: string): Pipeline {
+    let pipeline = this.#pipelines.get(address);
+    if (pipeline === undefined || pipeline.hasEnded) {
+      pipeline = new Pipeline(
+        this.#machine,
+        address,
+        DEFAULT_PIPELINE_LIMITS,
+        () => {},
+        connectionSetupOf(this.endpoint.credentials, 0),
+      );
+      this.#pipelines.set(address, pipeline);
+    }
+    return pipeline;
+  }
+}
+
+/** Repeats `work` after each `Interruption`, for half a minute. If `progress` has changed, that time begins again. */
+export async function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress = (): number => 0): Promise<T> {
+  for (let [failures, reached] = [0, progress()]; ; failures += 1) {
+    try {
+      return await work(failures > 0);
+    } catch (error) {
+      if (progress() !== reached) [failures, reached] = [0, progress()];
+      const delayMs = RETRY_DELAYS_MS[failures];
+      if (!(error instanceof Interruption) || delayMs === undefined) throw error;
+      await sleep(delayMs);
+    }
+  }
+}
+
+function payloadBytes(value: unknown): number {
+  if (value instanceof Uint8Array) return value.length;
+  return Array.isArray(value) ? sumBy(value, payloadBytes) : 0;
+}
+
+function planIn(reply: Reply): BackupPlan {
+  return JSON.parse(Buffer.from(reply as Uint8Array).toString('utf8')) as BackupPlan;
+}

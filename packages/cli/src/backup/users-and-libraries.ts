@@ -1,0 +1,69 @@
+/** Backs up and restores users and function libraries, with the commands that any client would use. */
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import type { FunctionLibrary } from './manifest.ts';
+import type { NodeConnections } from './node-connections.ts';
+
+/** The rules of the user `default` on a node whose users have never been configured. */
+const UNCONFIGURED = /^user default on nopass (sanitize-payload )?~\* &\* \+@all$/;
+
+/** Removes the rights of an unconfigured `default`. Unlike `reset`, these rules set no further flag. */
+const CLEARING = ['resetpass', 'resetkeys', 'resetchannels', '-@all'];
+
+export async function readUsers(link: NodeConnections): Promise<string[]> {
+  return ((await link.ask(['ACL', 'LIST'])) as Uint8Array[]).map((line) => latin1Text(line));
+}
+
+export async function readLibraries(link: NodeConnections): Promise<FunctionLibrary[]> {
+  const libraries = (await link.ask(['FUNCTION', 'LIST', 'WITHCODE'])) as unknown[][];
+  return libraries.map((fields) => {
+    const valueOf = (name: string): string => {
+      const at = fields.findIndex((field, index) => index % 2 === 0 && latin1Text(field as Uint8Array) === name);
+      return latin1Text(fields[at + 1] as Uint8Array);
+    };
+    return { name: valueOf('library_name'), source: valueOf('library_code') };
+  });
+}
+
+/** Returns the names of the libraries that exist with other code, and were kept. */
+export async function restoreLibraries(
+  link: NodeConnections,
+  all: readonly FunctionLibrary[],
+  replaces: boolean,
+): Promise<string[]> {
+  const existing = new Map((await readLibraries(link)).map(({ name, source }) => [name, source]));
+  const kept: string[] = [];
+  for (const { name, source } of all) {
+    // An identical library is loaded again, because an earlier attempt may have left it on one node only.
+    if ((existing.get(name) ?? source) !== source && !replaces) kept.push(name);
+    else await link.ask(['FUNCTION', 'LOAD', 'REPLACE', latin1Bytes(source)]);
+  }
+  return kept;
+}
+
+/**
+ * Creates the users that the target lacks, and returns the names of those that exist with other rules. These are never
+ * changed, so a restore cannot bring back an old password, or remove the target's. An unconfigured `default` counts as
+ * absent. It is set last, because the connection may lose its permissions with it.
+ */
+export async function restoreUsers(link: NodeConnections, lines: readonly string[]): Promise<string[]> {
+  const existing = new Map((await readUsers(link)).map((line) => [nameIn(line), line]));
+  const isDefault = (line: string): number => Number(nameIn(line) === 'default');
+  const kept: string[] = [];
+  for (const line of lines.toSorted((a, b) => isDefault(a) - isDefault(b))) {
+    const [, name = '', ...rules] = line.split(' ');
+    const present = existing.get(name);
+    if (present === line) continue;
+    if (present !== undefined && !UNCONFIGURED.test(present)) kept.push(name);
+    else
+      await link.ask([
+        'ACL',
+        'SETUSER',
+        ...[name, ...(present === undefined ? [] : CLEARING), ...rules].map(latin1Bytes),
+      ]);
+  }
+  return kept;
+}
+
+function nameIn(line: string): string {
+  return line.split(' ')[1] ?? '';
+}

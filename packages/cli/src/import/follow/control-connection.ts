@@ -1,0 +1,46 @@
+/** An ordinary connection to the source, beside the replica's link. It reconnects when needed. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type SourceServer, ServerConnection, SourceLost } from '../source/server-connection.ts';
+
+const PAUSE_MS = 250;
+const GIVE_UP_MS = 300_000;
+
+export class ControlConnection {
+  readonly #server: SourceServer;
+  #connection: ServerConnection | undefined;
+
+  constructor(server: SourceServer) {
+    this.#server = server;
+  }
+
+  /** Runs `work`, and starts it again on a new connection after a loss. Calls must not overlap. */
+  run<Result>(work: (connection: ServerConnection) => Promise<Result>): Promise<Result> {
+    return retryUntilConnected(() => this.runOnce(work));
+  }
+
+  async runOnce<Result>(work: (connection: ServerConnection) => Promise<Result>): Promise<Result> {
+    try {
+      this.#connection ??= await ServerConnection.open(this.#server);
+      return await work(this.#connection);
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#connection?.close();
+    this.#connection = undefined;
+  }
+}
+
+/** Repeats `attempt` while it fails with `SourceLost`, for up to five minutes. */
+export async function retryUntilConnected<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  for (const beganMs = performance.now(); ; await sleep(PAUSE_MS)) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof SourceLost) || performance.now() - beganMs > GIVE_UP_MS) throw error;
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** Classifies the target's errors, and paces the retries. `docs/using/errors-and-retries.md` explains the codes. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
+
+/** A transient failure of the target. */
+export interface RetryableFailure {
+  readonly text: string;
+  /** Whether the commands may have run, or may still run. */
+  readonly isUncertain: boolean;
+}
+
+const NOT_RUN = new Set(['UNAVAILABLE', 'TIMEOUT', 'LOADING', 'BUSY', 'OVERLOADED', 'OOM', 'IOERR', 'MOVED']);
+const UNCERTAIN = new Set(['UNKNOWN', 'STOPPED']);
+const FATAL = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DISKFULL', 'DAMAGED', 'LEVEL']);
+
+/**
+ * A forwarded command starts within 3 s or never. After this long, an attempt with an unknown outcome can no longer
+ * overwrite the work of its retry.
+ */
+const FENCE_MS = 3500;
+const FIRST_PAUSE_MS = 50;
+const MAX_PAUSE_MS = 1000;
+const NOTE_AFTER_MS = 5000;
+const GIVE_UP_MS = 120_000;
+
+/** Returns the errors among `replies[from, to)`, including those within the reply of EXEC. */
+export function errorsIn(replies: readonly Reply[], from: number, to: number): ErrorReply[] {
+  const last = replies[to - 1];
+  const all = [...replies.slice(from, to), ...(to - from > 1 && Array.isArray(last) ? (last as Reply[]) : [])];
+  return all.filter((reply) => reply instanceof ErrorReply);
+}
+
+/** Returns `undefined` if these errors concern the request itself. Throws if they would affect all later requests. */
+export function retryableFailureOf(errors: readonly ErrorReply[]): RetryableFailure | undefined {
+  const fatal = errors.find(({ code }) => FATAL.has(code));
+  if (fatal !== undefined) throw new ImportError(`the target refused: ${stripControlCharacters(fatal.text)}`);
+  const uncertain = errors.find(({ code }) => UNCERTAIN.has(code));
+  // EXECABORT without a rejected command means that the node is full or overloaded.
+  const error = uncertain ?? errors.find(({ code }, at) => NOT_RUN.has(code) || (code === 'EXECABORT' && at === 0));
+  return error === undefined ? undefined : { text: error.text, isUncertain: uncertain !== undefined };
+}
+
+/** The pauses between the attempts to get past one transient failure. */
+export class Backoff {
+  readonly #beganMs = performance.now();
+  #pauseMs = FIRST_PAUSE_MS;
+  #note: ((line: string) => void) | undefined;
+
+  /** `note` is called once, if the failure lasts. */
+  constructor(note: (line: string) => void) {
+    this.#note = note;
+  }
+
+  async wait({ text, isUncertain }: RetryableFailure): Promise<void> {
+    const elapsedMs = performance.now() - this.#beganMs;
+    if (elapsedMs > GIVE_UP_MS) {
+      throw new ImportError(
+        `the target has failed for two minutes (${stripControlCharacters(text)}): check it with torc status`,
+      );
+    }
+    if (elapsedMs > NOTE_AFTER_MS) {
+      this.#note?.(`the target is failing (${stripControlCharacters(text)}); retrying for up to two minutes`);
+      this.#note = undefined;
+    }
+    await sleep(isUncertain ? FENCE_MS : this.#pauseMs);
+    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+  }
+}

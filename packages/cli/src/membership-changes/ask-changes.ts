@@ -1,0 +1,78 @@
+/**
+ * Sends requests about membership changes. Polling falls back to other members, because the member that the command
+ * connected to may be leaving the ring.
+ */
+import { addressOf } from '@torc/client/connection/redis-url';
+import { AskError, replyText } from '@torc/server/net/ask-server';
+import type { ChangeStatus, DatabaseStatus, RefusedChange, Status } from '@torc/server/status';
+import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+
+/** Request timeout. It exceeds the node's own timeout for committing a membership change. */
+const WAIT_MS = 30_000;
+
+const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
+
+/** Sends a command and returns its JSON reply, or the refusal. Other failures reject with an `AskError`. */
+export async function askOrRefusal<Answer>(
+  endpoint: NodeEndpoint,
+  ...words: readonly string[]
+): Promise<Answer | RefusedChange> {
+  const reply = replyText(await askNode(endpoint, words, WAIT_MS));
+  const [, code, message = ''] = REFUSAL.exec(reply) ?? [];
+  return code === undefined ? jsonOf<Answer>(endpoint, reply) : { refused: code as RefusedChange['refused'], message };
+}
+
+export class ChangePoller {
+  readonly #first: NodeEndpoint;
+  /** The members to poll, in the order in which they are tried. The one that responded most recently is first. */
+  #members: readonly NodeEndpoint[];
+  #places: Status['places'];
+
+  constructor(endpoint: NodeEndpoint) {
+    this.#first = endpoint;
+    this.#members = [endpoint];
+  }
+
+  /** Fetches the addresses of all members, so that polling can continue when one of them stops. */
+  async discoverMembers(): Promise<void> {
+    const { places = {} } = await this.#tryMembers(askStatus);
+    this.#places = { ...this.#places, ...places };
+    const others = Object.values(this.#places).map(({ host, respPort }) => ({ ...this.#first, host, port: respPort }));
+    this.#members = [...this.#members.slice(0, 1), ...others];
+  }
+
+  /** Returns the changes, oldest first. Rejects with an `AskError` if no member responds. */
+  read(): Promise<readonly ChangeStatus[]> {
+    return this.#tryMembers(async (endpoint) =>
+      jsonOf<ChangeStatus[]>(endpoint, replyText(await askNode(endpoint, ['TORC.MOVES']))),
+    );
+  }
+
+  /** Like `read`, for the databases and their layout changes. */
+  databases(): Promise<readonly DatabaseStatus[]> {
+    return this.#tryMembers(async (endpoint) =>
+      jsonOf<DatabaseStatus[]>(endpoint, replyText(await askNode(endpoint, ['TORC.DB', 'LIST']))),
+    );
+  }
+
+  async #tryMembers<Answer>(work: (endpoint: NodeEndpoint) => Promise<Answer>): Promise<Answer> {
+    let failure: unknown;
+    for (const [at, endpoint] of this.#members.entries()) {
+      try {
+        const answer = await work(endpoint);
+        this.#members = [...this.#members.slice(at), ...this.#members.slice(0, at)];
+        return answer;
+      } catch (error) {
+        if (!(error instanceof AskError)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+}
+
+function jsonOf<Answer>({ host, port }: NodeEndpoint, reply: string): Answer {
+  if (!reply.startsWith('-')) return JSON.parse(reply) as Answer;
+  const next = reply.startsWith('-ERR unknown command') ? 'upgrade every member to this release first' : '';
+  throw new AskError(`${addressOf(host, port)} refused: ${reply.slice(1)}`, next);
+}

@@ -1,0 +1,64 @@
+/** Formats membership changes: a progress line, the table of `torc moves`, and the log of one change. */
+import { membershipChangeText } from '@torc/server/join/change-text';
+import type { ChangeStatus } from '@torc/server/status';
+import { durationText } from '@torc/base/quantity-text';
+import { progressBar } from '../convergence/progress.ts';
+import { countText, numericCell, renderTable, sizeText } from '../table.ts';
+
+export function isChangeInProgress({ state }: ChangeStatus): boolean {
+  return state !== 'done' && state !== 'cancelled';
+}
+
+export function progressText(change: ChangeStatus): string {
+  const { replicas, replicasLeft } = change;
+  return `${progressBar(replicas - replicasLeft, replicas)} ${changeStateText(change)}`;
+}
+
+/** A one-line summary of a change in progress. */
+export function changeStateText(change: ChangeStatus): string {
+  const { id, state, bytesLeft, waitsFor } = change;
+  const left = `${movedText(change)} replicas moved, ${sizeText(bytesLeft)} remaining`;
+  return `change ${id} (${membershipChangeText(change)}) is ${state}: ${left}${waitsFor === null ? '' : `; waiting for ${waitsFor}`}`;
+}
+
+export function changeResultText(change: ChangeStatus): string {
+  const { id, state, replicas, bytes } = change;
+  const head = `Change ${id} (${membershipChangeText(change)})`;
+  if (state === 'cancelled') return `${head} was cancelled.`;
+  return `${head} is done: ${countText(replicas, 'replica')}, ${sizeText(bytes)}, in ${elapsedText(change)}.`;
+}
+
+export function changesTable(changes: readonly ChangeStatus[]): string {
+  if (changes.length === 0) return 'No membership changes have been made yet.\n';
+  const rows = changes.map((change) => ({
+    ID: change.id,
+    CHANGE: membershipChangeText(change),
+    STATE: change.state,
+    REPLICAS: numericCell(movedText(change)),
+    SIZE: numericCell(sizeText(change.bytes)),
+    'STARTED (UTC)': utcTimeText(change.beganMs),
+    DURATION: change.endedMs === null ? undefined : numericCell(elapsedText(change)),
+    BY: change.by,
+  }));
+  const waits = changes.flatMap(({ id, waitsFor }) =>
+    waitsFor === null ? [] : [`change ${id} is waiting for ${waitsFor}\n`],
+  );
+  return `${renderTable(rows)}${waits.join('')}`;
+}
+
+export function changeLogText(change: ChangeStatus): string {
+  const lines = change.log.map(({ timeMs, text }) => `${utcTimeText(timeMs)}  ${text}\n`);
+  return `${lines.join('')}${isChangeInProgress(change) ? changeStateText(change) : changeResultText(change)}\n`;
+}
+
+function movedText({ replicas, replicasLeft }: ChangeStatus): string {
+  return `${Math.max(0, replicas - replicasLeft)} of ${replicas}`;
+}
+
+function elapsedText({ beganMs, endedMs }: ChangeStatus): string {
+  return durationText(Math.max(0, Math.round(((endedMs ?? beganMs) - beganMs) / 1000)));
+}
+
+export function utcTimeText(wallMs: number): string {
+  return new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ');
+}

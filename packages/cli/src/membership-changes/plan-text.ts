@@ -1,0 +1,40 @@
+/**
+ * Formats the plan of a change: transfers between nodes, each member before and after, estimated duration, warnings.
+ */
+import type { PlanWithEstimate } from '@torc/server/status';
+import { durationText } from '@torc/base/quantity-text';
+import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
+import { colourText } from '../terminal.ts';
+import { utcTimeText } from './change-text.ts';
+
+export function planText(plan: PlanWithEstimate, nowMs: number): string {
+  const { replicas, bytes, estimatedMs, violations, warnings } = plan;
+  const transfers = plan.transfers.map((one) => ({
+    FROM: one.from,
+    TO: one.to,
+    REPLICAS: one.replicas,
+    SIZE: sizeCell(one.bytes),
+  }));
+  const members = plan.members.map(({ node, replicasBefore, replicasAfter, bytesBefore, bytesAfter, freeBytes }) => ({
+    NODE: node,
+    REPLICAS: numericCell(`${replicasBefore} -> ${replicasAfter}`),
+    DATA: numericCell(`${sizeText(bytesBefore)} -> ${sizeText(bytesAfter)}`),
+    'FREE DISK AFTER': sizeCell(freeBytes === null ? undefined : Math.max(0, freeBytes + bytesBefore - bytesAfter)),
+  }));
+  const end = `estimated time ${durationText(Math.ceil(estimatedMs / 1000))}, until ${utcTimeText(nowMs + estimatedMs)} UTC`;
+  const lines = [
+    replicas === 0
+      ? 'No replicas need to move.'
+      : `To move: ${countText(replicas, 'replica')}, ${sizeText(bytes)}; ${end}.`,
+    `The fullest member is ${percent(plan.imbalanceBefore)} above its fair share now, and ${percent(plan.imbalanceAfter)} afterwards.`,
+    ...violations.map((text) => `${colourText('red', 'placement rule violated:')} ${text}`),
+    ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}`),
+  ];
+  return [renderTable(transfers), renderTable(members), `${lines.join('\n')}\n`]
+    .filter((part) => part !== '')
+    .join('\n');
+}
+
+function percent(ratio: number): string {
+  return `${(Math.max(0, ratio) * 100).toFixed(1)} %`;
+}

@@ -1,0 +1,24 @@
+/** Formats the effective settings as a valid `--config` file, with the source of each value as a comment. */
+import type { SettingGroup } from './start-settings.ts';
+import type { ResolvedSetting } from './resolve-settings.ts';
+import { tomlLine } from './toml-line.ts';
+
+export function formatEffectiveConfig(groups: readonly SettingGroup[], resolved: readonly ResolvedSetting[]): string {
+  const parts = groups.map(({ title, settings }) => {
+    const lines = settings.map(({ name }) => lineOf(resolved.find(({ setting }) => setting.name === name)));
+    const width = Math.max(...lines.map(([value]) => (value.length > WIDEST ? 0 : value.length)));
+    return `\n# ${title}\n${lines.map(([value, where]) => `${value.padEnd(width)}  # ${where}\n`).join('')}`;
+  });
+  return `# Settings of torc start. Order of precedence: flag, environment variable, file, default.\n${parts.join('')}`;
+}
+
+/** Lines longer than this are ignored when aligning the comments. */
+const WIDEST = 48;
+
+function lineOf(one: ResolvedSetting | undefined): readonly [value: string, where: string] {
+  if (one === undefined) return ['', ''];
+  const { setting, text, where } = one;
+  if (text === undefined) return [`# ${setting.name} = …`, 'not set'];
+  if (setting.isSecret === true) return [`# ${setting.name} = …`, `secret, not shown; set by ${where}`];
+  return [tomlLine(setting, text), where];
+}

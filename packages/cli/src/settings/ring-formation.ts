@@ -1,0 +1,71 @@
+/** Validates the settings with which one node creates a ring and other nodes join it. */
+import type { FormClusterOptions } from '@torc/server/join/form-cluster';
+import { addressText } from '@torc/server/join/node-address';
+import type { LayoutPins } from '@torc/server/join/database-list';
+import type { ListedMember } from '@torc/server/join/peer-list';
+import { SettingsError } from './settings-error.ts';
+
+/** Fields are present only if they were set explicitly. */
+export interface RingFormationSettings {
+  readonly expect?: number;
+  readonly join?: string;
+  readonly standby?: boolean;
+  readonly joinsUnlisted?: boolean;
+  readonly dc?: string;
+  readonly rack?: string;
+  readonly hostLabel?: string;
+  readonly weight?: number;
+}
+
+interface RelatedSettings extends RingFormationSettings, LayoutPins {
+  readonly node?: string;
+  readonly members?: readonly ListedMember[];
+  readonly mayFound?: boolean;
+  readonly buckets?: unknown;
+  readonly partitions?: number;
+}
+
+export type RingFormation = Pick<FormClusterOptions, 'how' | 'own'>;
+
+/**
+ * Returns how the node creates or joins a ring, or `undefined` for a standalone node or a member listed in `--peers`.
+ * Throws a `SettingsError` if the settings conflict.
+ */
+export function ringFormationOf(settings: RelatedSettings): RingFormation | undefined {
+  const { node, members, mayFound = false, expect, join, standby = false, dc, rack, hostLabel, weight } = settings;
+  const given = Object.entries({ node, dc, rack, hostLabel, weight }).filter(([, value]) => value !== undefined);
+  if (settings.joinsUnlisted === true && (members === undefined || node === undefined))
+    return refuse('--join-unlisted requires --peers and --node');
+  if (expect === undefined && join === undefined && !standby) {
+    const isUnlisted = settings.joinsUnlisted === true && members?.every((one) => one.node !== node) === true;
+    const [first, ...others] = isUnlisted ? members.map(addressText) : [];
+    if (first !== undefined) return { how: { join: first, others }, own: Object.fromEntries(given) };
+    if ([dc, rack, hostLabel, weight].every((value) => value === undefined)) return undefined;
+    return refuse(
+      '--dc, --rack, --host-label and --weight require --expect, --join or --standby; with --peers, set them in the peer list instead',
+    );
+  }
+  if (settings.buckets !== undefined) return refuse('--bucket requires --peers, and must be the same on every node');
+  if (settings.partitions !== undefined)
+    return refuse('--partitions requires --peers, and must be the same on every node');
+  if (members !== undefined) return refuse('--peers cannot be combined with --expect, --join or --standby');
+  const own = Object.fromEntries(given);
+  if (standby) {
+    if (mayFound || expect !== undefined || join !== undefined)
+      return refuse('--standby cannot be combined with --bootstrap, --expect or --join');
+    return { how: { standby }, own };
+  }
+  if (join !== undefined) {
+    if (mayFound || expect !== undefined)
+      return refuse('--join cannot be combined with --bootstrap or --expect, which create a new ring');
+    return { how: { join }, own };
+  }
+  if (!mayFound || expect === undefined)
+    return refuse('--expect requires --bootstrap: one node creates the ring, and the others use --join');
+  const { sharded, unsharded } = settings;
+  return { how: { expect, ...(sharded && { sharded }), ...(unsharded && { unsharded }) }, own };
+}
+
+function refuse(why: string): never {
+  throw new SettingsError([why]);
+}

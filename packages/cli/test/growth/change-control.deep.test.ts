@@ -1,0 +1,98 @@
+/** Pausing and cancelling changes, new members with credentials, lost disks, and shrinking back to one node. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { waitUntilJoined, waitUntilCaughtUp, statusOf } from '@torc/testkit/processes/torc-ring';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+
+const LONG = { timeout: 480_000 };
+
+test("adding a node can be paused, resumed and cancelled, and the node's name can be reused", LONG, async () => {
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3);
+  const n4 = await ring.standby('n4');
+  // A suspended process accepts no replicas, so the change cannot finish before it is paused.
+  await ring.run(`torc add 127.0.0.1:${n4.port} --yes --no-wait && kill -STOP ${n4.process.pid}`);
+  assert.match((await ring.run('torc moves pause 1')).text, /change 1 \(add n4\) is paused/);
+  assert.match((await ring.run('torc status', 1)).text, /note: change 1 \(add n4\) is paused/);
+  assert.match((await ring.run('torc moves RESUME 1')).text, /is running/);
+  await ring.run(`torc moves cancel 1 && kill -CONT ${n4.process.pid}`);
+  assert.match((await ring.run('torc moves 1 --wait')).text, /paused[^]*Change 1 \(add n4\) was cancelled/);
+  assert.match((await ring.run('torc moves pause 7', 1)).err, /refused/);
+  assert.match((await ring.run('torc moves stop 1', 2)).err, /pause, resume or cancel/);
+  await n4.process.kill();
+  ring.forget(n4);
+
+  const again = await ring.join('n4');
+  await ring.run('torc moves --wait && torc weight n4 2 --yes');
+  const seats = (await statusOf(again.process)).ring?.members.map((member) => member.seats) ?? [];
+  assert.deepEqual([seats.length, seats.at(-1)], [4, 256]);
+  await again.process.stop();
+  await again.process.restart();
+});
+
+test('a standalone node with a secret grows to three, survives a lost disk, and shrinks to one', LONG, async () => {
+  await using ring = new ResizableRing();
+  const secretOf = (name: string): readonly string[] => {
+    writeFileSync(join(ring.place.folder, name), name.repeat(32));
+    return ['--peer-secret-file', join(ring.place.folder, name)];
+  };
+  const standalone = await ring.startStandalone(...secretOf('a'));
+  await ring.run('torc put kept 1');
+  const unauthenticated = await ring.standby('stranger', ...secretOf('b'));
+  assert.match((await ring.run(`torc add 127.0.0.1:${unauthenticated.port} --yes`, 1)).err, /wrong-secret/);
+  ring.forget(unauthenticated);
+  const n2 = await ring.standby('n2', ...secretOf('a'));
+  await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
+  await n2.process.ready();
+  const n3 = await ring.join('n3', ...secretOf('a'));
+  await ring.run('torc moves --wait');
+
+  await n3.process.kill();
+  await rm(n3.process.folder, { recursive: true });
+  const asAnother = ['--port', String(n3.port), '--join', `127.0.0.1:${n2.port}`, '--node', 'n9', ...secretOf('a')];
+  assert.match(await expectStartFailure(n3.process.folder, ...asAnother), /address of the member n3.*--node n3/);
+  await n3.process.restart();
+  await waitUntilJoined(n3.process);
+  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
+
+  const name = (await statusOf(standalone.process)).ring?.node;
+  await ring.run(`torc remove ${name} --fewer-copies --yes`);
+  await ring.waitUntilRemoved(standalone);
+  assert.match(await expectStartFailure(standalone.process.folder), /was removed from cluster/);
+  await ring.run('torc remove n2 --fewer-copies --yes');
+  await ring.waitUntilRemoved(n2);
+  assert.equal((await ring.run('torc get kept --level strict')).text.trim(), '1');
+});
+
+test('a standalone node is named after its certificate, and new members get its users', LONG, async () => {
+  using authority = await TestAuthority.make();
+  await using ring = new ResizableRing('--tls-cluster');
+  writeFileSync(join(ring.place.folder, 'password'), 'sesame');
+  const login = ['--requirepass-file', join(ring.place.folder, 'password')];
+  await ring.startStandalone(...(await authority.node('first')).flags, ...login);
+  const n2 = await ring.standby('n2', ...(await authority.node('n2')).flags);
+  const torc = 'TORC_PASSWORD=sesame torc';
+  assert.match(
+    (await ring.run(`${torc} put kept 1 && ${torc} add 127.0.0.1:${n2.port} --yes`)).text,
+    /^first +n2 +256/m,
+  );
+  await n2.process.ready();
+  const n3 = await ring.join('n3', ...(await authority.node('n3')).flags);
+  await ring.run(`${torc} moves --wait`);
+  assert.match((await ring.run(`torc get kept --port ${n3.port}`, 2)).err, /NOAUTH/);
+  assert.equal((await ring.run(`${torc} get kept --port ${n3.port} --level all`)).text.trim(), '1');
+});
+
+test('a standalone node becomes a ring when three nodes join it at the same time', LONG, async () => {
+  await using ring = new ResizableRing();
+  await ring.startStandalone();
+  await ring.run('torc put kept 1');
+  await Promise.all([ring.join('n2'), ring.join('n3'), ring.join('n4')]);
+  await ring.run('torc moves --wait');
+  await ring.waitForKeyCount(1);
+});

@@ -1,0 +1,102 @@
+/** Each operator mistake and unusual node state gets a specific message, and a refused change has no effect. */
+import assert from 'node:assert/strict';
+import process from 'node:process';
+import { after, before, describe, test } from 'node:test';
+import { parseMember } from '@torc/server/join/peer-list';
+import { encodeCandidate } from '@torc/server/join/peer-requests';
+import { NodeCredentials } from '@torc/server/node-credentials';
+import { PeerPort } from '@torc/server/ports/transport-tcp';
+import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
+
+const MIB = 1024 * 1024;
+
+describe('a standalone node', { timeout: 480_000 }, () => {
+  const ring = new ResizableRing();
+  let standalone: RingNode;
+  let waiting: RingNode;
+  const refusal = async (line: string): Promise<string> => (await ring.run(`${line} --yes`, 1)).err;
+  before(async () => {
+    standalone = await ring.startStandalone();
+    waiting = await ring.standby('n2');
+  });
+  after(() => ring[Symbol.asyncDispose]());
+
+  test('torc get has specific messages for a suspended node and for a standby node', async (t) => {
+    process.kill(standalone.process.pid, 'SIGSTOP');
+    t.after(() => process.kill(standalone.process.pid, 'SIGCONT'));
+    assert.match(
+      (await ring.place.sh('torc get k', standalone.port)).err,
+      /did not respond in time: the node may be suspended/,
+    );
+    assert.match((await ring.place.sh('torc get k', waiting.port)).err, /LOADING .* waiting for torc add/);
+  });
+
+  test('torc add explains each kind of wrong address, and gives the remedy', async (t) => {
+    const [unused, otherPeerPort] = [await freePortRange(1), await freePortRange(1)];
+    const odd = await ring.standby('n3', '--peer-port', String(otherPeerPort));
+    t.after(() => odd.process.kill());
+    const at = (port: number): string => `127.0.0.1:${port}`;
+    const peer = await freePortRange(1);
+    const mistaken = await ring.standby('n4', '--peer-port', String(peer));
+    t.after(() => mistaken.process.kill());
+    for (const [address, remedy] of [
+      [at(peer), `${at(peer)} is the peer port of n4: use the address ${at(mistaken.port)}@${peer}`],
+      [
+        at(odd.port),
+        `the node at ${at(odd.port)} is waiting to be added, but its peer port is not ${odd.port + 10_000}: give`,
+      ],
+      [at(standalone.port), `the server at ${at(standalone.port)} is already serving clients`],
+      [at(unused), `nothing is listening on ${at(unused)}: start the new node with --standby`],
+    ] as const) {
+      const said = await refusal(`torc add ${address}`);
+      assert.ok(said.includes(remedy), said);
+    }
+  });
+
+  test('stays standalone if the new node lacks space for the disk reserve, or runs an older release', async (t) => {
+    const port = await freePortRange(1);
+    const credentials = new NodeCredentials({}, 'small');
+    const keeper = { node: 'small', credentials: credentials.peers, refused: () => {} };
+    const small = new PeerPort({ host: ['127.0.0.1'], port: port + 10_000 }, keeper);
+    t.after(() => small.close());
+    await small.bound;
+    const member = parseMember(`small=127.0.0.1:${port + 10_000}`);
+    small.authenticator.onRequest = () => encodeCandidate({ member, freeBytes: 100 * MIB });
+    assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would receive .* needs 25\d MiB free/);
+    small.authenticator.onRequest = () => encodeCandidate({ member, freeBytes: 1000 * MIB, features: [] });
+    assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small runs an older release/);
+    assert.equal((await statusOf(standalone.process)).ring, undefined);
+  });
+});
+
+describe('a ring', { timeout: 480_000 }, () => {
+  const ring = new ResizableRing();
+  before(() => ring.bootstrap(2));
+  after(() => ring[Symbol.asyncDispose]());
+
+  test('reports no placement violation when its third member is added', async () => {
+    const n3 = await ring.standby('n3');
+    assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);
+    await n3.process.ready();
+  });
+
+  test('shows a member as quiesced in torc status until torc quiesce --end', async () => {
+    await ring.run(`torc quiesce localhost:${ring.node('n3').port}`);
+    assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +quiesced [^]*n3 is quiesced until/m);
+    await ring.run('torc quiesce n3 --end');
+    assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +up /m);
+  });
+
+  test('removes a founding member by its address, and that node logs how to rejoin', async () => {
+    const n2 = ring.node('n2');
+    assert.match((await ring.run('torc remove 127.0.0.1:1 --yes', 1)).err, /127\.0\.0\.1:1 is not a member/);
+    await ring.run(`torc remove 127.0.0.1:${n2.port} --fewer-copies --yes`);
+    await ring.waitUntilRemoved(n2);
+    const remedy = /n2 was removed from .* an empty directory .*--join/;
+    await n2.process.waitForOutput(remedy);
+    assert.match(await expectStartFailure(n2.process.folder, '--standby', '--node', 'n2'), remedy);
+  });
+});

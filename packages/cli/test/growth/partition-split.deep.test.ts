@@ -1,0 +1,54 @@
+/** A ring created with 16 partitions gets a fourth member under load, and splits into 64 partitions. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Cluster } from 'ioredis';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { type Reply, textOf } from '@torc/testkit/clients/reply-reader';
+import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
+
+const KEYS = Array.from({ length: 500 }, (_, at) => `kept:${at}`);
+
+/** Adds the keys of one SCAN page to `seen`, and returns the next cursor. */
+async function scanPage(client: RawClient, cursor: string, seen: Set<string>): Promise<string> {
+  const [next, keys] = (await client.command('SCAN', cursor, 'MATCH', 'kept:*', 'COUNT', '50')) as [Reply, Reply[]];
+  for (const key of keys) seen.add(textOf(key));
+  return textOf(next);
+}
+
+test('partitions double while a scan is open and clients write', { timeout: 240_000 }, async (t) => {
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, '--partitions', '16');
+  const n1 = ring.node('n1');
+  const partitions = async (): Promise<number | undefined> => (await statusOf(n1.process)).ring?.partitions;
+  assert.equal(await partitions(), 16);
+  using client = await RawClient.connect(n1.port);
+  for (const key of KEYS) assert.equal(await client.command('SET', key, key), 'OK');
+  const seen = new Set<string>();
+  let cursor = await scanPage(client, '0', seen);
+  assert.notEqual(cursor, '0');
+  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  t.after(() => load.stop());
+
+  const n4 = await ring.standby('n4');
+  await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
+  await n4.process.ready();
+  await until('there are 64 partitions', 60_000, async () => (await partitions()) === 64 || undefined);
+  await ring.run('torc converge --timeout 1m');
+  await load.check();
+  assert.deepEqual(load.violations, []);
+
+  while (cursor !== '0') cursor = await scanPage(client, cursor, seen);
+  assert.deepEqual([...seen].toSorted(), KEYS.toSorted());
+  await ring.waitForKeyCount(KEYS.length + load.keys);
+  assert.equal(await client.command('DBSIZE'), KEYS.length + load.keys);
+  assert.deepEqual(((await client.command('MGET', ...KEYS)) as Reply[]).map(textOf), KEYS);
+  await ring.run('torc verify');
+
+  const cluster = new Cluster([{ host: '127.0.0.1', port: n4.port }], { slotsRefreshTimeout: 10_000 });
+  t.after(() => cluster.disconnect());
+  assert.deepEqual(await Promise.all(KEYS.map((key) => cluster.get(key))), KEYS);
+  assert.equal(cluster.slots.filter((nodes) => nodes.length > 0).length, 16_384);
+});

@@ -1,0 +1,60 @@
+/** A standalone node grows into a ring while it serves clients. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { sendCommandLine } from '@torc/testkit/clients/acl-client';
+import { waitUntilJoined, statusOf } from '@torc/testkit/processes/torc-ring';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
+
+test('a standalone node that becomes a ring keeps its data, clients and flags', { timeout: 480_000 }, async (t) => {
+  await using ring = new ResizableRing();
+  const standalone = await ring.startStandalone();
+  using watcher = await RawClient.connect(standalone.port);
+  using loser = await RawClient.connect(standalone.port);
+  await watcher.command('MSET', 'kept', '1', 'changed', '1', 'deleted', '1');
+  await watcher.command('DEL', 'deleted');
+  const elements = Array.from({ length: 500 }, (_, n) => `element-${n}`);
+  await watcher.command('RPUSH', 'list', ...elements);
+  await watcher.command('WATCH', 'kept');
+  await loser.command('WATCH', 'changed');
+  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  t.after(() => load.stop());
+
+  const n2 = await ring.standby('n2');
+  assert.match(
+    (await ring.run(`torc add 127.0.0.1:${n2.port} --dry-run`)).text,
+    /272 replicas[^]*Every database stays unsharded/,
+  );
+  assert.match((await ring.run('torc remove n2 --yes', 1)).err, /this is a standalone node/);
+  assert.match(
+    (await ring.run(`torc add 127.0.0.1:${standalone.port} --yes`, 1)).err,
+    /is not in standby mode.*--standby/,
+  );
+  assert.equal((await statusOf(standalone.process)).ring, undefined);
+
+  await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
+  await n2.process.ready();
+  const n3 = await ring.join('n3');
+  await ring.run('torc moves --wait');
+  assert.deepEqual([...load.retried], []);
+
+  await watcher.command('SET', 'changed', '2');
+  const increment = async (client: RawClient, key: string): Promise<unknown> => {
+    await client.command('MULTI');
+    await client.command('INCR', key);
+    return client.command('EXEC');
+  };
+  assert.deepEqual([await increment(watcher, 'kept'), await increment(loser, 'changed')], [[2], null]);
+
+  await standalone.process.kill();
+  using client = await RawClient.connect(n3.port);
+  assert.deepEqual([textOf(await client.command('GET', 'kept')), await client.command('GET', 'deleted')], ['2', null]);
+  assert.equal(await sendCommandLine(client, 'LRANGE list 0 -1'), elements.join(' '));
+  await standalone.process.restart();
+  await waitUntilJoined(standalone.process);
+  await load.check();
+  assert.deepEqual(load.violations, []);
+  await ring.waitForKeyCount(load.keys + 3);
+});

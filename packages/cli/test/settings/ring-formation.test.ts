@@ -1,0 +1,46 @@
+/** Which settings of `torc start` create a ring, which join one, and which conflict. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parsePeerList } from '@torc/server/join/peer-list';
+import { ringFormationOf } from '../../src/settings/ring-formation.ts';
+import { SettingsError } from '../../src/settings/settings-error.ts';
+import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
+
+const ENDPOINT = '127.0.0.1:7379';
+
+test('--bootstrap with --expect creates a ring, --join joins one, and unset fields are omitted', () => {
+  assert.deepEqual(ringFormationOf({ mayFound: true, expect: 3, node: 'n1' }), {
+    how: { expect: 3 },
+    own: { node: 'n1' },
+  });
+  assert.deepEqual(ringFormationOf({ join: ENDPOINT }), { how: { join: ENDPOINT }, own: {} });
+  const own = { dc: 'd', rack: 'r', hostLabel: 'h', weight: 2 };
+  assert.deepEqual(ringFormationOf({ join: ENDPOINT, ...own }), { how: { join: ENDPOINT }, own });
+  assert.equal(ringFormationOf({ mayFound: true, node: 'n1', members: [] }), undefined);
+});
+
+test('with --join-unlisted, a node that is not in --peers joins through the listed nodes', () => {
+  const shared = { mayFound: true, joinsUnlisted: true, members: parsePeerList('n1=db1:17379,n2=db2:17379') };
+  assert.equal(ringFormationOf({ ...shared, node: 'n2' }), undefined);
+  const how = { join: 'db1:7379', others: ['db2:7379'] };
+  assert.deepEqual(ringFormationOf({ ...shared, node: 'n3' }), { how, own: { node: 'n3' } });
+});
+
+test('conflicting settings for creating or joining a ring are rejected with the reason', () => {
+  for (const [settings, why] of [
+    [{ expect: 3 }, /requires --bootstrap/],
+    [{ joinsUnlisted: true, node: 'n1' }, /requires --peers and --node/],
+    [{ mayFound: true, join: ENDPOINT }, /--join cannot be combined with --bootstrap or --expect/],
+    [{ join: ENDPOINT, expect: 3 }, /--join cannot be combined with --bootstrap or --expect/],
+    [{ join: ENDPOINT, members: [] }, /--peers cannot be combined/],
+    [{ join: ENDPOINT, partitions: 16 }, /--partitions requires --peers/],
+    [{ node: 'n1', members: [], dc: 'd' }, /set them in the peer list/],
+  ] as const) {
+    assert.throws(
+      () => ringFormationOf(settings),
+      (error) => error instanceof SettingsError && why.test(error.problems.join()),
+    );
+  }
+  const join = ALL_SETTINGS.find(({ name }) => name === 'join');
+  for (const text of ['nowhere', '127.0.0.1:0', 'a:70000']) assert.throws(() => join?.read(text), text);
+});

@@ -1,0 +1,57 @@
+/**
+ * Tracks how long each member has been up or down, as seen by this node.
+ *
+ * 1. Time counts only while this node sees a majority up. A node that was cut off from the network therefore does not
+ *    conclude that the others have been down for a long time.
+ * 2. Every status change restarts the count, so a flapping member neither loses replicas nor receives new ones.
+ */
+
+/** How long a member must be up before it receives replicas. If `spareAfterMs` is shorter, that is used instead. */
+const STEADY_MS = 30_000;
+
+/**
+ * Caps the time that is added to a member's uptime or downtime between two consecutive observations. A longer gap may
+ * mean that this node was paused and could not observe the member.
+ */
+const MAX_STEP_MS = 2000;
+
+export interface MemberAvailability {
+  readonly down: ReadonlySet<number>;
+  /** The members that have been down for at least `spareAfterMs`. Their replicas move to substitute nodes. */
+  readonly away: ReadonlySet<number>;
+  /** The members that have been up long enough to receive replicas. */
+  readonly steady: ReadonlySet<number>;
+}
+
+export class AvailabilityTracker {
+  readonly #spareAfterMs: number;
+  readonly #seen = new Map<number, { readonly isDown: boolean; forMs: number }>();
+  #observedMs: number | undefined;
+
+  /**
+   * `spareAfterMs` is how long a member may be down before its replicas move to other nodes. If it is infinite, they
+   * never do.
+   */
+  constructor(spareAfterMs: number) {
+    this.#spareAfterMs = spareAfterMs;
+  }
+
+  observe(members: readonly number[], isDown: (actor: number) => boolean, nowMs: number): MemberAvailability {
+    const down = new Set(members.filter(isDown));
+    const stepMs = Math.min(nowMs - (this.#observedMs ?? nowMs), MAX_STEP_MS);
+    this.#observedMs = nowMs;
+    if (2 * down.size >= members.length) this.#seen.clear();
+    const [away, steady] = [new Set<number>(), new Set<number>()];
+    for (const actor of members) {
+      const seen = this.#seen.get(actor);
+      if (seen?.isDown !== down.has(actor)) {
+        this.#seen.set(actor, { isDown: down.has(actor), forMs: 0 });
+        continue;
+      }
+      seen.forMs += stepMs;
+      if (seen.isDown && seen.forMs >= this.#spareAfterMs) away.add(actor);
+      if (!seen.isDown && seen.forMs >= Math.min(this.#spareAfterMs, STEADY_MS)) steady.add(actor);
+    }
+    return { down, away, steady };
+  }
+}

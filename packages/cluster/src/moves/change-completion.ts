@@ -1,0 +1,75 @@
+/**
+ * The steps of a membership change that do not move replicas. Each takes one topology epoch.
+ *
+ * 1. A leaving member stops being a voter.
+ * 2. The leaving member is removed once it has no replicas and has reported that it has delivered all its hinted writes
+ *    and accepts no new ones. A dead member is removed without that report.
+ * 3. The change ends when all its partitions have reached their target placement. The voters are then chosen anew.
+ */
+import { withNextEpoch, removeMember, setVoters } from '../topology/edits.ts';
+import type { MemberChange } from '../topology/member-change.ts';
+import { holdsReplicas, type Topology } from '../topology/topology.ts';
+import { withUpdatedChanges, leavingMemberOf, withLogLine, openChanges, remainingMovesOf } from './open-changes.ts';
+import { chooseVoters } from './voters.ts';
+
+export interface CompletionInputs {
+  readonly down: ReadonlySet<number>;
+  /** The members that have replied, excluding any that lost its disk or was restored from an outdated copy. */
+  readonly up: ReadonlySet<number>;
+  /**
+   * The leaving members that have reported that all their hinted writes are delivered. The key is the member's id, and
+   * the value is the id of the membership change that removes the member.
+   */
+  readonly drained: ReadonlyMap<number, number>;
+  readonly wallMs: number;
+}
+
+/**
+ * Whether a membership change may be ready for a step that moves no replicas, such as removing a member that holds
+ * none. If so, the caller should poll the members and call `nextCompletionStep` to compute the step.
+ */
+export function mayHaveCompletionStep(topology: Topology, down: ReadonlySet<number>): boolean {
+  return openChanges(topology).some((change) => {
+    if (change.state === 'paused') return false;
+    const leaver = leavingMemberOf(topology, change)?.actor;
+    if (leaver === undefined) return remainingMovesOf(topology, change, down).partitions === 0;
+    return topology.voters.includes(leaver) || !holdsReplicas(topology, leaver);
+  });
+}
+
+/**
+ * Returns the topology after the next administrative step of a membership change, or `undefined` if none is due. These
+ * steps move no replicas: they replace a voter, remove a member, or end the change.
+ */
+export function nextCompletionStep(topology: Topology, facts: CompletionInputs): Topology | undefined {
+  for (const change of openChanges(topology)) {
+    const next = change.state === 'paused' ? undefined : completionStepOf(topology, change, facts);
+    if (next !== undefined) return next;
+  }
+  return undefined;
+}
+
+function completionStepOf(
+  topology: Topology,
+  change: MemberChange,
+  { down, drained, up, wallMs }: CompletionInputs,
+): Topology | undefined {
+  const noted = (next: Topology, text: string, state = change.state): Topology => {
+    return { ...next, changes: withUpdatedChanges(next, [withLogLine({ ...change, state }, wallMs, text)]) };
+  };
+  const voters = chooseVoters(topology, up);
+  const leaver = leavingMemberOf(topology, change);
+  if (leaver === undefined) {
+    if (remainingMovesOf(topology, change, down).partitions > 0) return undefined;
+    const state = change.state === 'cancelling' ? 'cancelled' : 'done';
+    return noted(withNextEpoch(topology, { voters }), state, state);
+  }
+  const { actor, id } = leaver;
+  if (topology.voters.includes(actor)) {
+    return voters.includes(actor) ? undefined : noted(setVoters(topology, voters), `${id} is no longer a voter`);
+  }
+  if (holdsReplicas(topology, actor)) return undefined;
+  if (drained.get(actor) === change.id) return noted(removeMember(topology, actor), `${id} has left`);
+  const isGone = change.isDead && down.has(actor) && !up.has(actor);
+  return isGone ? noted(removeMember(topology, actor), `${id} was removed while unreachable`) : undefined;
+}

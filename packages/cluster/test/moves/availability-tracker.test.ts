@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { type MemberAvailability, AvailabilityTracker } from '../../src/moves/availability-tracker.ts';
+
+const MEMBERS = [1, 2, 3, 4, 5];
+
+/**
+ * Returns a function that runs a `AvailabilityTracker` for `seconds` with the given members down, by default sampling
+ * once per second.
+ */
+function watching(
+  spareAfterMs: number,
+): (seconds: number, down: readonly number[], stepMs?: number) => MemberAvailability {
+  const watch = new AvailabilityTracker(spareAfterMs);
+  let nowMs = 0;
+  return (seconds, down, stepMs = 1000) => {
+    const look = (): MemberAvailability => watch.observe(MEMBERS, (actor) => down.includes(actor), (nowMs += stepMs));
+    for (let ms = stepMs; ms < 1000 * seconds; ms += stepMs) look();
+    return look();
+  };
+}
+
+describe('AvailabilityTracker', () => {
+  it('marks a member `away` after spareAfterMs of downtime, and `steady` after 30 s of uptime', () => {
+    const pass = watching(60_000);
+    assert.deepEqual([...pass(60, [5]).away], []);
+    assert.deepEqual([...pass(1, [5]).away], [5]);
+    const back = pass(30, []);
+    assert.deepEqual([[...back.away], [...back.steady]], [[], [1, 2, 3, 4]]);
+    assert.ok(pass(1, []).steady.has(5));
+  });
+
+  it('marks a flapping member as neither `away` nor `steady`', () => {
+    const pass = watching(60_000);
+    for (let round = 0; round < 5; round += 1) assert.ok(!pass(50, [5]).away.has(5) && !pass(20, []).steady.has(5));
+  });
+
+  it('does not count downtime while the observing node lacks a majority or is paused', () => {
+    const cutOff = watching(60_000);
+    cutOff(600, [3, 4, 5]);
+    assert.equal(cutOff(10, [5]).away.size, 0);
+    const stalled = watching(60_000);
+    stalled(1, [5]);
+    assert.equal(stalled(600, [5], 600_000).away.size, 0);
+  });
+
+  it('with spares disabled, marks no member `away` but still marks running members `steady`', () => {
+    const { away, steady } = watching(Number.POSITIVE_INFINITY)(600, [5]);
+    assert.deepEqual([away.size, steady.size], [0, 4]);
+  });
+});

@@ -1,0 +1,76 @@
+/**
+ * The memory of one write set's drafts (`draft.ts`): their splices in the order in which they were made, and the
+ * buffers in which changed pages are assembled. Consecutive write sets reuse one journal.
+ */
+import { dataViewOf } from '@torc/base/bytes';
+import { ByteRange } from '@torc/base/byte-range';
+import { Refusal } from '@torc/base/errors';
+
+const CHUNK_BYTES: number = 64 * 1024;
+
+/** Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_CHANGE_BYTES`). */
+const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
+
+/** Throws a `Refusal` if one write set's drafts may not take this much memory. */
+export function checkDraftSizeLimit(sizeBytes: number): void {
+  if (sizeBytes <= MAX_DRAFT_BYTES) return;
+  const text = `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections; nothing was written`;
+  throw new Refusal('value-too-long', text);
+}
+
+export class DraftJournal {
+  /** The encoded splices. `reserve` may replace both views. */
+  bytes: Uint8Array;
+  words: DataView;
+  end = 0;
+  /** The net number of bytes that the splices add to their pages. */
+  grownBytes = 0;
+  readonly #firstSplices = ByteRange.of(new Uint8Array(CHUNK_BYTES));
+  readonly #firstChunk = ByteRange.of(new Uint8Array(CHUNK_BYTES));
+  #chunk: ByteRange = this.#firstChunk;
+  #chunkEnd = 0;
+
+  constructor() {
+    this.bytes = this.#firstSplices.bytes;
+    this.words = this.#firstSplices.words;
+  }
+
+  /** Invalidates all drafts, and releases the memory that a large write set has added. */
+  clear(): void {
+    this.end = 0;
+    this.grownBytes = 0;
+    this.#chunkEnd = 0;
+    if (this.#chunk !== this.#firstChunk) this.#chunk = this.#firstChunk;
+    if (this.bytes === this.#firstSplices.bytes) return;
+    this.bytes = this.#firstSplices.bytes;
+    this.words = this.#firstSplices.words;
+  }
+
+  /** Appends room for a splice, and returns its offset. Throws a `Refusal` if the journal is full. */
+  reserve(sizeBytes: number): number {
+    const at = this.end;
+    if (at + sizeBytes > this.bytes.length) this.#grow(at + sizeBytes);
+    this.end = at + sizeBytes;
+    return at;
+  }
+
+  /** Returns a buffer with arbitrary contents, which is valid until `clear`. */
+  allocate(sizeBytes: number): ByteRange {
+    if (sizeBytes > CHUNK_BYTES / 8) return ByteRange.of(new Uint8Array(sizeBytes));
+    if (this.#chunkEnd + sizeBytes > CHUNK_BYTES) {
+      this.#chunk = ByteRange.of(new Uint8Array(CHUNK_BYTES));
+      this.#chunkEnd = 0;
+    }
+    const start = this.#chunkEnd;
+    this.#chunkEnd += sizeBytes;
+    return new ByteRange(this.#chunk.bytes, this.#chunk.words, start, this.#chunkEnd);
+  }
+
+  #grow(sizeBytes: number): void {
+    checkDraftSizeLimit(sizeBytes);
+    const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
+    larger.set(this.bytes);
+    this.bytes = larger;
+    this.words = dataViewOf(larger);
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * The permissions that one call requires: its databases, its channels, and its keys with the kind of access to each.
+ */
+import { argText, type CommandArgs } from '../args.ts';
+import type { ChannelSpec, Command, KeySpec } from '../command.ts';
+import { keyIndexesOfSpec } from '../table/keys.ts';
+import { lowerCase } from './catalog.ts';
+import type { RequiredChannel, RequiredKeyAccess, RequiredPermissions } from './rights.ts';
+import { READ, WRITE } from './user.ts';
+
+const NO_CHANNELS: readonly RequiredChannel[] = [];
+
+export class CommandPermissions implements RequiredPermissions {
+  readonly command: string;
+  readonly databases: RequiredPermissions['databases'];
+  readonly bytes: Uint8Array;
+  readonly keys: RequiredKeyAccess[] = [];
+  readonly everyKey: number;
+  readonly channels: readonly RequiredChannel[];
+  readonly #args: CommandArgs;
+
+  /** Computes the permissions that a call needs. `db` is the database that is selected when the command runs. */
+  constructor(command: Command, args: CommandArgs, db: number) {
+    this.command = command.name;
+    this.databases = command.databases?.(args, db) ?? (command.isRead || command.keySpecs.length > 0 ? [db] : []);
+    this.bytes = args.bytes;
+    this.everyKey = command.everyKeyAccess ?? (command.patternRefusal?.(args) === undefined ? 0 : READ);
+    this.channels = channelsOf(command.channels, args);
+    this.#args = args;
+    for (const spec of command.keySpecs) {
+      const access = command.keyAccess?.(args) ?? accessOf(spec);
+      for (const arg of keyIndexesOfSpec(spec, args)) {
+        this.keys.push({ start: args.starts[arg] as number, end: args.ends[arg] as number, access });
+      }
+    }
+  }
+
+  firstArgument(): string | undefined {
+    return this.#args.count > 1 ? lowerCase(argText(this.#args, 1)) : undefined;
+  }
+}
+
+function channelsOf(spec: ChannelSpec | undefined, args: CommandArgs): readonly RequiredChannel[] {
+  if (spec === undefined || spec.isExempt === true) return NO_CHANNELS;
+  const length = spec.last < 0 ? args.count - 1 : spec.last;
+  return Array.from({ length }, (_, at) => ({ name: argText(args, at + 1), isPattern: spec.kind === 'pattern' }));
+}
+
+function accessOf({ flags }: KeySpec): number {
+  let access = 0;
+  for (const flag of flags) {
+    if (flag === 'access') access |= READ;
+    else if (flag === 'insert' || flag === 'update' || flag === 'delete') access |= WRITE;
+  }
+  return access;
+}

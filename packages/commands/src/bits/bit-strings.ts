@@ -1,0 +1,103 @@
+/** Bit operations on byte strings. As in Redis, bit 0 is the most significant bit of the first byte. */
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { clampToSafe, type Int64, parseInt64 } from '../values/int64.ts';
+
+/** Bit offsets must be below this limit, as in Redis. */
+const MAX_BITS: number = 2 ** 32;
+
+/** Parses a bit offset. If `width` is given, a leading `#` means that the offset is in units of `width` bits. */
+export function bitOffset(call: Call, arg: number, width = 0): number | undefined {
+  const { args } = call;
+  let start = args.starts[arg] as number;
+  const end = args.ends[arg] as number;
+  const isField = width > 0 && start < end && args.bytes[start] === 0x23;
+  if (isField) start += 1;
+  const offset = parseInt64(call.args.bytes, start, end);
+  if (offset === undefined || offset < 0) return undefined;
+  const bit = clampToSafe(offset) * (isField ? width : 1);
+  return bit < MAX_BITS ? bit : undefined;
+}
+
+export function bitAt(bytes: Uint8Array, start: number, end: number, bit: number): number {
+  const at = start + Math.floor(bit / 8);
+  return at < end ? ((bytes[at] as number) >>> (7 - (bit % 8))) & 1 : 0;
+}
+
+/** Counts the set bits from `first` to `last`, inclusive. */
+export function countBits(bytes: Uint8Array, start: number, first: number, last: number): number {
+  const from = start + Math.floor(first / 8);
+  const to = start + Math.floor(last / 8);
+  const head = 0xff >>> (first % 8);
+  const tail = (0xff << (7 - (last % 8))) & 0xff;
+  if (from === to) return ones((bytes[from] as number) & head & tail);
+  let count = ones((bytes[from] as number) & head) + ones((bytes[to] as number) & tail);
+  for (let at = from + 1; at < to; at += 1) count += ones(bytes[at] as number);
+  return count;
+}
+
+/** Returns the offset of the first bit equal to `bit` from `first` to `last`, inclusive, or -1 if there is none. */
+export function findBit(bytes: Uint8Array, start: number, first: number, last: number, bit: number): number {
+  const skipped = bit === 1 ? 0 : 0xff;
+  for (let at = first; at <= last; ) {
+    const byte = bytes[start + Math.floor(at / 8)] as number;
+    if (at % 8 === 0 && byte === skipped) {
+      at += 8;
+    } else {
+      if (((byte >>> (7 - (at % 8))) & 1) === bit) return at;
+      at += 1;
+    }
+  }
+  return -1;
+}
+
+function ones(byte: number): number {
+  let left = byte - ((byte >>> 1) & 0x55);
+  left = (left & 0x33) + ((left >>> 2) & 0x33);
+  return (left + (left >>> 4)) & 0x0f;
+}
+
+/** An inclusive range of bit offsets. */
+export interface BitRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/**
+ * Converts a requested range, which may be in bytes and have negative offsets, to bit offsets within a string of
+ * `bytes` bytes. Returns `undefined` if the range is empty.
+ */
+export function bitRange(bytes: number, { start, end, inBits }: RequestedRange): BitRange | undefined {
+  const total = inBits ? bytes * 8 : bytes;
+  const from = clampToSafe(start);
+  const to = clampToSafe(end);
+  const first = from < 0 ? Math.max(0, total + from) : from;
+  const last = Math.min(total - 1, to < 0 ? Math.max(0, total + to) : to);
+  if (first > last) return undefined;
+  return inBits ? { first, last } : { first: first * 8, last: last * 8 + 7 };
+}
+
+export interface RequestedRange {
+  readonly start: Int64;
+  readonly end: Int64;
+  readonly inBits: boolean;
+}
+
+/**
+ * Parses start, end and unit from argument `from` on. A string result is an error reply. The order of the checks
+ * follows Redis: BITPOS checks the unit before the end; BITCOUNT checks it last, and skips it for a reversed range.
+ */
+export function parseRequestedRange(call: Call, from: number, unitFirst: boolean): RequestedRange | string {
+  const { count } = call.args;
+  if (count > from + 3) return SYNTAX_ERROR;
+  const start = call.int64(from);
+  if (start === undefined) return NOT_AN_INTEGER;
+  if (count === from + 1) return { start, end: -1, inBits: false };
+  const inBits = count > from + 2 && call.isWord(from + 2, 'bit');
+  const isUnitWrong = count > from + 2 && !inBits && !call.isWord(from + 2, 'byte');
+  if (unitFirst && isUnitWrong) return SYNTAX_ERROR;
+  const end = call.int64(from + 1);
+  if (end === undefined) return NOT_AN_INTEGER;
+  const isTurned = start < 0 && end < 0 && start > end;
+  return isUnitWrong && !isTurned ? SYNTAX_ERROR : { start, end, inBits };
+}

@@ -1,0 +1,129 @@
+/** The integers of BITFIELD: 1 to 64 bits (63 if unsigned) at any bit offset. Bigints keep them exact. */
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
+import type { Steps } from '../slicing/sliced.ts';
+import { bitAt, bitOffset } from './bit-strings.ts';
+
+export type Overflow = 'wrap' | 'sat' | 'fail';
+
+export interface BitfieldOperation {
+  readonly kind: 'get' | 'set' | 'incrby';
+  readonly signed: boolean;
+  readonly width: number;
+  readonly offset: number;
+  readonly value: bigint;
+  readonly overflow: Overflow;
+}
+
+const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
+const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
+
+/** Parses the operations from argument 2 on. A string result is an error reply. */
+export function* parseOperations(call: Call, readsOnly: boolean): Steps<BitfieldOperation[] | string> {
+  const { count } = call.args;
+  const steps: BitfieldOperation[] = [];
+  let overflow: Overflow = 'wrap';
+  const pace = new YieldPacer();
+  for (let at = 2; at < count; ) {
+    if (pace.shouldYield(0)) yield;
+    const left = count - at - 1;
+    if (call.isWord(at, 'overflow') && left >= 1) {
+      const found = (['wrap', 'sat', 'fail'] as const).find((word) => call.isWord(at + 1, word));
+      if (found === undefined) return 'ERR Invalid OVERFLOW type specified';
+      overflow = found;
+      at += 2;
+      continue;
+    }
+    const step = parseOperation(call, at, left, overflow);
+    if (typeof step === 'string') return step;
+    if (readsOnly && step.kind !== 'get') return 'ERR BITFIELD_RO only supports the GET subcommand';
+    steps.push(step);
+    at += step.kind === 'get' ? 3 : 4;
+  }
+  return steps;
+}
+
+function parseOperation(call: Call, at: number, left: number, overflow: Overflow): BitfieldOperation | string {
+  let kind: BitfieldOperation['kind'];
+  if (call.isWord(at, 'get') && left >= 2) kind = 'get';
+  else if (call.isWord(at, 'set') && left >= 3) kind = 'set';
+  else if (call.isWord(at, 'incrby') && left >= 3) kind = 'incrby';
+  else return SYNTAX_ERROR;
+  const type = /^([iu])([1-9][0-9]?)$/.exec(call.text(at + 1));
+  const signed = type?.[1] === 'i';
+  const width = Number(type?.[2] ?? 0);
+  if (width < 1 || width > (signed ? 64 : 63)) return BAD_TYPE;
+  const offset = bitOffset(call, at + 2, width);
+  if (offset === undefined) return BAD_OFFSET;
+  const value = kind === 'get' ? 0 : call.int64(at + 3);
+  if (value === undefined) return NOT_AN_INTEGER;
+  return { kind, signed, width, offset, value: BigInt(value), overflow };
+}
+
+/** Returns the value length that the steps' writes require, or 0 if they write nothing. */
+export function requiredLength(steps: readonly BitfieldOperation[]): number {
+  let bytes = 0;
+  for (const { kind, offset, width } of steps) {
+    if (kind !== 'get') bytes = Math.max(bytes, Math.floor((offset + width - 1) / 8) + 1);
+  }
+  return bytes;
+}
+
+/**
+ * Applies the steps to `bytes` in order, and writes the result of each, or a null after an overflow. Returns whether
+ * any step changed the value.
+ */
+export function* applyOperations(
+  reply: ReplyBuffer,
+  bytes: Uint8Array,
+  steps: readonly BitfieldOperation[],
+): Steps<boolean> {
+  let isChanged = false;
+  const pace = new YieldPacer();
+  reply.array(steps.length);
+  for (const step of steps) {
+    const before = readField(bytes, step);
+    const after = step.kind === 'get' ? before : fit(wantedValue(before, step), step);
+    if (after === undefined) reply.null();
+    else reply.int64(step.kind === 'incrby' ? after : before);
+    if (after !== undefined && after !== before) {
+      writeField(bytes, step, after);
+      isChanged = true;
+    }
+    if (pace.shouldYield(0)) yield;
+  }
+  return isChanged;
+}
+
+function wantedValue(before: bigint, { kind, signed, value }: BitfieldOperation): bigint {
+  if (kind === 'incrby') return before + value;
+  // As in Redis, the operand of an unsigned SET is read as an unsigned 64-bit integer.
+  return signed ? value : BigInt.asUintN(64, value);
+}
+
+function readField(bytes: Uint8Array, { signed, width, offset }: BitfieldOperation): bigint {
+  let value = 0n;
+  for (let i = 0; i < width; i += 1) value = (value << 1n) | BigInt(bitAt(bytes, 0, bytes.length, offset + i));
+  return signed ? BigInt.asIntN(width, value) : value;
+}
+
+function writeField(bytes: Uint8Array, { width, offset }: BitfieldOperation, value: bigint): void {
+  for (let i = 0; i < width; i += 1) {
+    const bit = Number((value >> BigInt(width - 1 - i)) & 1n);
+    const at = Math.floor((offset + i) / 8);
+    const mask = 0x80 >>> ((offset + i) % 8);
+    bytes[at] = bit === 1 ? (bytes[at] as number) | mask : (bytes[at] as number) & ~mask;
+  }
+}
+
+/** Applies the overflow mode. Returns `undefined` if the step fails. */
+function fit(value: bigint, { signed, width, overflow }: BitfieldOperation): bigint | undefined {
+  const max = signed ? (1n << BigInt(width - 1)) - 1n : (1n << BigInt(width)) - 1n;
+  const min = signed ? -(1n << BigInt(width - 1)) : 0n;
+  if (value >= min && value <= max) return value;
+  if (overflow === 'fail') return undefined;
+  if (overflow === 'sat') return value > max ? max : min;
+  return signed ? BigInt.asIntN(width, value) : BigInt.asUintN(width, value);
+}

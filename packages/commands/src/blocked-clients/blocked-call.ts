@@ -1,0 +1,226 @@
+/**
+ * One call of a blocking command, on the node that its client is connected to (`docs/internals/blocking.md`). An
+ * attempt runs the command once, without waiting. The call alternates between rounds of attempts and waiting, until an
+ * attempt has found something or the call is ended.
+ *
+ * 1. At most one attempt is in progress, and none begins after `end`.
+ * 2. The timeout and `end` wait for the outcome of that attempt. If it has found something, that is the reply.
+ * 3. The client gets exactly one reply.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import type { Timer } from '@torc/base/ports/clock';
+import { MAX_WAIT_BYTES, type ClientWait } from '@torc/node/blocking/waits';
+import { runInBackground } from '@torc/storage/background-errors';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { argsFrom, type CommandArgs, copyArgs } from '../args.ts';
+import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
+import { Call } from '../call.ts';
+import { encodeForwarded } from '../routing/wire-format.ts';
+import { isEmptyAttempt, resolvedArgs } from '../routing/empty-attempt.ts';
+import { errorReply } from '../routing/outcome-reply.ts';
+import { isError } from '../routing/reply-parsing.ts';
+import { CROSS_SLOT, routingErrorReply, SharedHashRange } from '../routing/shared-hash-range.ts';
+import { Session } from '../session.ts';
+import { JoinedReply } from './joined-reply.ts';
+import { type AttemptCallback, type AttemptResult, attemptAtLeader, attemptLocally } from './attempt.ts';
+
+/** The limits of one call are published in `docs/reference/limits.md`. */
+const MAX_KEYS = 1024;
+const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
+
+const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;
+const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_WAIT_BYTES} bytes: wait for fewer keys, or on another node`;
+const STOPPED = 'UNAVAILABLE the node is stopping: the command took nothing; retry on another node, or later';
+
+const NULL_ARRAYS = { 2: asciiBytes('*-1\r\n'), 3: asciiBytes('_\r\n') };
+
+export interface BlockedClient {
+  /** Receives the reply. This may happen during `start`, and between two commands of another client. */
+  settle(result: AttemptResult): void;
+  /** Called when the first round of attempts has found nothing. */
+  waits?(): void;
+  /** Returns the error that redirects the client to another node, if any. It is only called during `start`. */
+  redirect?(): string | undefined;
+  /** Returns a promise for the end of a CLIENT PAUSE that applies to the command, if there is one. */
+  pause?(): Promise<unknown> | undefined;
+}
+
+/** The keys of a call that one attempt covers: all of them, or one if they are in several slots. */
+interface Part {
+  args: CommandArgs;
+  wait: ClientWait | undefined;
+  /** Whether an attempt is due, because the call is new or the part has been woken. */
+  isDue: boolean;
+}
+
+export class BlockedCall {
+  readonly command: BlockingCommand;
+  /** The client's arguments. */
+  readonly args: CommandArgs;
+  /** Whether the first round of attempts has found nothing. */
+  hasWaited = false;
+  /** The context of the attempts. It has its own session, because other commands use the client's meanwhile. */
+  readonly #call: Call;
+  readonly #session: Session;
+  readonly #client: BlockedClient;
+  readonly #deadlineMs: number;
+  readonly #overtakesAttempt: boolean;
+  readonly #attemptsTwice: boolean;
+  #parts: Part[];
+  #joined: JoinedReply | undefined;
+  #isAttempting = false;
+  /** False once a pause has delayed an attempt beyond `start`. */
+  #mayRedirect = true;
+  #isSettled = false;
+  /** The final reply, unless the pending attempt finds something. */
+  #lastReply: Uint8Array | undefined;
+  #timer: Timer | undefined;
+
+  /** `outer` is not kept. A `timeoutMs` of 0 means no timeout. */
+  constructor(outer: Call, command: BlockingCommand, timeoutMs: number, client: BlockedClient) {
+    const session = new Session(new ReplyBuffer());
+    session.db = outer.db;
+    session.reply.protocol = outer.reply.protocol;
+    this.command = command;
+    this.args = copyArgs(outer.args);
+    this.#call = new Call(outer.server, session, this.args);
+    this.#session = outer.session;
+    this.#client = client;
+    this.#deadlineMs = timeoutMs === 0 ? Infinity : outer.server.clock.monotonicMs() + timeoutMs;
+    this.#overtakesAttempt = outer.node.probe.planted('timeout-overtakes-take');
+    this.#attemptsTwice = outer.node.probe.planted('two-takes-at-once');
+    this.#parts = [{ args: this.args, wait: undefined, isDue: true }];
+  }
+
+  start(): void {
+    const { args, command } = this;
+    if (args.bytes.length > MAX_ARGUMENT_BYTES || awaitedKeys(command, args).length > MAX_KEYS) this.end(TOO_LARGE);
+    else this.#proceed();
+  }
+
+  /** Ends the call with `error`, or as a timeout if there is none. */
+  end(error?: string): void {
+    if (this.#isSettled) return;
+    this.#lastReply ??= error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : errorReply(error);
+    this.#call.session.closing = true;
+    if (!this.#isAttempting || this.#overtakesAttempt) this.#proceed();
+  }
+
+  /** Ends the call because its node is stopping. */
+  stop(): void {
+    this.end(STOPPED);
+  }
+
+  #proceed(): void {
+    const part = this.#lastReply === undefined ? this.#parts.find(({ isDue }) => isDue) : undefined;
+    if (part !== undefined && this.#joined?.isFull !== true) this.#attempt(part);
+    else if (this.#joined !== undefined) this.#settle(this.#joined.result());
+    else if (this.#lastReply !== undefined) this.#settle({ reply: this.#lastReply, waitBatch: 0, tookUs: 0 });
+    else if (!this.hasWaited) this.#beginToWait();
+  }
+
+  #attempt(part: Part): void {
+    const call = this.#call;
+    const { ringHost } = call;
+    const pause = (this.hasWaited ? this.#client.pause?.() : undefined) ?? ringHost?.leaders.pauseOf(call.db);
+    if (pause !== undefined) {
+      this.#mayRedirect = false;
+      return this.#proceedAfter(pause);
+    }
+    const onResult: AttemptCallback = (result) => this.#onResult(part, result);
+    call.args = part.args;
+    call.isWoken = this.hasWaited;
+    if (ringHost === undefined) {
+      this.#begin(part);
+      return attemptLocally(call, this.command, onResult);
+    }
+    const place = new SharedHashRange(ringHost.leaders);
+    place.addKeys(call, this.command);
+    if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
+    const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
+    const problem = place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined);
+    if (problem !== undefined) return this.end(routingErrorReply(problem, call.db));
+    this.#begin(part);
+    attemptAtLeader(
+      call,
+      this.command,
+      { ringHost, rangeId: place.rangeId as number, session: this.#session },
+      onResult,
+    );
+  }
+
+  #proceedAfter(pause: Promise<unknown>): void {
+    const resumed = pause.then(() => {
+      if (!this.#isSettled && !this.#isAttempting) this.#proceed();
+    });
+    void runInBackground(this.#call.server.clock, resumed);
+  }
+
+  #begin(part: Part): void {
+    part.isDue = false;
+    this.#isAttempting = true;
+  }
+
+  /** Replaces the call's only part with one for each key. */
+  #divide({ args, wait }: Part): void {
+    const { command } = this;
+    if (wait !== undefined) this.#call.node.waits.end(wait);
+    this.#parts = awaitedKeys(command, args).map((arg) => ({
+      args: copyArgs(argsFrom(command.blocking.forKey?.(args, arg) ?? [])),
+      wait: undefined,
+      isDue: true,
+    }));
+    this.#proceed();
+  }
+
+  #onResult(part: Part, result: AttemptResult | undefined): void {
+    this.#isAttempting = false;
+    if (this.#isSettled) return;
+    if (result === undefined) part.isDue = true;
+    else if (isEmptyAttempt(result.reply)) {
+      part.args = resolvedArgs(result.reply) ?? part.args;
+      if (this.hasWaited) this.#arm(part);
+    } else if (isError(result.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
+      // Return the entries that earlier attempts have read. The client's next call will get the error.
+      return this.#settle(this.#joined?.result() ?? result);
+    } else (this.#joined ??= new JoinedReply()).add(result);
+    if (!this.#isSettled) this.#proceed();
+  }
+
+  #beginToWait(): void {
+    const { clock } = this.#call.server;
+    this.hasWaited = true;
+    for (const part of this.#parts) this.#arm(part);
+    if (this.#isSettled) return;
+    if (this.#deadlineMs < Infinity) {
+      this.#timer = clock.setTimer(Math.max(0, this.#deadlineMs - clock.monotonicMs()), () => this.end());
+    }
+    this.#client.waits?.();
+  }
+
+  #arm(part: Part): void {
+    const { db, node, reply } = this.#call;
+    if (node.waits.isStopped) this.stop();
+    if (this.#lastReply !== undefined) return;
+    // The body outlives the turn, so it must not keep a shared slab alive.
+    part.wait ??= node.waits.open(
+      encodeForwarded(part.args, db, reply.protocol).slice(),
+      waitConditionOf(this.#call.nested(part.args, db), this.command),
+      { woken: () => this.#onWoken(part), stopped: () => this.stop() },
+    );
+    if (part.wait === undefined) this.end(TOO_MANY);
+    else node.waits.arm(part.wait);
+  }
+
+  #onWoken(part: Part): void {
+    part.isDue = true;
+    if (!this.#isAttempting || this.#attemptsTwice) this.#proceed();
+  }
+
+  #settle(result: AttemptResult): void {
+    this.#isSettled = true;
+    this.#timer?.cancel();
+    for (const { wait } of this.#parts) if (wait !== undefined) this.#call.node.waits.end(wait);
+    this.#client.settle(result);
+  }
+}

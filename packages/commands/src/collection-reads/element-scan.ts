@@ -1,0 +1,96 @@
+/** The arguments and the reply that HSCAN, SSCAN and ZSCAN share. */
+import { Glob } from '@torc/base/glob';
+import type { FieldMap } from '@torc/collections/field-map';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { CommandAborted } from '../errors.ts';
+import { cursorAt, DEFAULT_COUNT, MAX_COUNT } from '../keys/scan.ts';
+import type { Steps } from '../slicing/sliced.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { prependHeader } from './prepend-header.ts';
+import { ENTRIES_PER_YIELD } from './live-entries.ts';
+
+export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
+
+/**
+ * Redis returns a collection in one page while it is in a compact encoding, and programs rely on that. These are its
+ * default limits for those encodings.
+ */
+export const COMPACT_LIMITS = { elements: 128, hashFields: 512, integers: 512, elementBytes: 64 } as const;
+
+/** A scan that goes beyond COUNT checks after this many entries whether the collection is still compact. */
+const COMPACT_STEP = 16;
+
+/** As in Redis, the cursor is checked before the key is opened, and the options only if the key exists. */
+export class ElementScan {
+  /** False after the option NOVALUES. */
+  hasValues = true;
+  readonly #call: Call;
+  readonly #cursor: number;
+  #count = DEFAULT_COUNT;
+  #glob: Glob | undefined;
+
+  constructor(call: Call) {
+    const cursor = cursorAt(call, 2);
+    if (cursor === undefined) throw new CommandAborted('ERR invalid cursor');
+    this.#call = call;
+    this.#cursor = cursor;
+  }
+
+  replyEmpty(): void {
+    this.#call.reply.value(['0', []]);
+  }
+
+  /**
+   * Parses the options, and replies with one page. `write` is called with the map's cursor at each matching entry, and
+   * returns the number of values that it has added to the reply. The page goes on for as long as `isCompact` returns
+   * true for every entry.
+   */
+  *replyPage(
+    map: Pick<FieldMap, 'scan' | 'field'>,
+    write: () => number,
+    isCompact: () => boolean,
+    acceptsNoValues = false,
+  ): Steps {
+    this.#parseOptions(acceptsNoValues);
+    const glob = this.#glob;
+    let length = 0;
+    let goesOn = true as boolean;
+    const visit = (): void => {
+      goesOn &&= isCompact();
+      const { bytes, start, end } = map.field();
+      if (glob === undefined || glob.matches(bytes, start, end)) length += write();
+    };
+    let next = map.scan(this.#cursor, Math.min(this.#count, ENTRIES_PER_YIELD), visit);
+    for (let left = this.#count - ENTRIES_PER_YIELD; left > 0 && next !== 0; left -= ENTRIES_PER_YIELD) {
+      yield;
+      next = map.scan(next, Math.min(left, ENTRIES_PER_YIELD), visit);
+    }
+    while (next !== 0 && goesOn) next = map.scan(next, COMPACT_STEP, visit);
+    const { reply } = this.#call;
+    prependHeader(this.#call, () => {
+      reply.array(2);
+      reply.text(String(next));
+      reply.array(length);
+    });
+  }
+
+  #parseOptions(acceptsNoValues: boolean): void {
+    const call = this.#call;
+    for (let at = 3; at < call.args.count; at += 1) {
+      const hasOperand = at + 1 < call.args.count;
+      if (hasOperand && call.isWord(at, 'count')) {
+        at += 1;
+        const count = call.int64(at);
+        if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+        if (count < 1) throw new CommandAborted(SYNTAX_ERROR);
+        this.#count = Math.min(MAX_COUNT, clampToSafe(count));
+      } else if (hasOperand && call.isWord(at, 'match')) {
+        at += 1;
+        const glob = new Glob(call.copy(at));
+        this.#glob = glob.isAll ? undefined : glob;
+      } else if (acceptsNoValues && call.isWord(at, 'novalues')) this.hasValues = false;
+      else throw new CommandAborted(SYNTAX_ERROR);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/** The count argument and the reply that HRANDFIELD, SRANDMEMBER and ZRANDMEMBER share. */
+import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
+import { CommandAborted } from '../errors.ts';
+import type { Steps } from '../slicing/sliced.ts';
+import { type Int64, INT64_MAX, INT64_MIN } from '../values/int64.ts';
+import type { RankedEntries, LiveEntries } from './live-entries.ts';
+
+/** The size of an empty bulk string. */
+const MIN_VALUE_BYTES = 6;
+
+/** Throws `ReplyTooLong` if `count` values cannot fit into a reply, however short they are. */
+export function requireReplyFits(count: number): void {
+  if (count * MIN_VALUE_BYTES > MAX_REPLY_BYTES) throw new ReplyTooLong();
+}
+
+export function randomCountAt(call: Call, arg: number): Int64 {
+  const count = call.int64(arg);
+  if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+  if (count !== INT64_MIN) return count;
+  throw new CommandAborted(`ERR value is out of range, value must between ${-INT64_MAX} and ${INT64_MAX}`);
+}
+
+/**
+ * Replies with an array of up to `count` distinct entries. A negative count asks for exactly that many, which may
+ * repeat. `write` adds the entry at the map's cursor to the reply, as `width` elements of the array.
+ */
+export function* replyRandomEntries(
+  call: Call,
+  entries: LiveEntries<RankedEntries>,
+  count: number,
+  width: number,
+  write: () => void,
+): Steps {
+  const picks = count < 0 ? -count : Math.min(count, entries.count);
+  if (entries.count === 0) return call.reply.array(0);
+  requireReplyFits(picks * width);
+  call.reply.array(picks * width);
+  const random = () => call.server.random();
+  yield* count < 0 ? entries.pickRepeated(random, picks, write) : entries.pickDistinct(random, picks, write);
+}
+
+/** Replies with one entry, or with a null if there is none. */
+export function* replyRandomEntry(call: Call, entries: LiveEntries<RankedEntries>, write: () => void): Steps {
+  if (entries.count === 0) return call.reply.null();
+  yield* entries.pickRepeated(() => call.server.random(), 1, write);
+}

@@ -1,0 +1,112 @@
+/**
+ * MGET over several partitions. Reading all keys at once could transfer gigabytes to this node before the size of the
+ * reply is known. The keys are therefore read in successive batches, called *waves*. The number of keys in a batch
+ * depends on the sizes of the values that the connection has read before.
+ */
+import type { ByteRange } from '@torc/base/byte-range';
+import type { RequestOutcome } from '@torc/node/request';
+import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
+import type { CommandArgs } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { RingAccess } from '../ring-access.ts';
+import type { Session } from '../session.ts';
+import { encodeForwarded } from './wire-format.ts';
+import { errorReply, outcomeReply } from './outcome-reply.ts';
+import { elementRanges, isErrorRange } from './reply-parsing.ts';
+import { sendRequests, type RequestSettings } from './send.ts';
+import { encodeArray, type CommandPart } from './split.ts';
+
+/**
+ * Maximum number of keys in MGET's first batch of reads. `estimated` applies if an earlier MGET gave an estimate of the
+ * value size, and `unknown` otherwise. Published in `docs/reference/limits.md`.
+ */
+const FIRST_KEYS = { unknown: 8, estimated: 64 };
+const MAX_KEYS = 256;
+const WAVE_BYTES = 2 * 1024 * 1024;
+
+const TOO_LONG = errorReply(`ERR ${new ReplyTooLong().message}`);
+const NO_ROOM = errorReply(
+  'OOM other calls are reading many large values, leaving too little memory: retry, or request fewer keys',
+);
+
+/** The keys of one hash range that are still to be read. */
+interface Keys {
+  readonly rangeId: number;
+  /**
+   * The indexes of the MGET arguments to send for this hash range: 0 for the command name, followed by the indexes of
+   * the keys.
+   */
+  readonly picks: number[];
+}
+
+/** The total size of the values that a node's unfinished MGETs hold. */
+const held = new WeakMap<RingAccess, { bytes: number }>();
+
+/**
+ * Runs an MGET whose keys span several partitions. Returns the encoded reply, and the outcomes of the last batch of
+ * requests to leaders. `args` is a copy of the call's arguments.
+ */
+export async function readAcrossPartitions(
+  call: Call,
+  args: CommandArgs,
+  ringHost: RingAccess,
+  parts: readonly CommandPart[],
+): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
+  const { db, session } = call;
+  const { protocol } = call.reply;
+  const deadlineMs = call.deadlineMs ?? ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
+  const terms: RequestSettings = { session, writes: false, level: session.readLevel, deadlineMs };
+  const left = parts.map(({ rangeId, picks = [] }) => ({ rangeId, picks }));
+  const values = new Array<ByteRange>(args.count - 1);
+  const all = held.get(ringHost) ?? { bytes: 0 };
+  held.set(ringHost, all);
+  let [bytes, largest] = [0, 1];
+  try {
+    for (let size = firstWaveKeys(session); ; size = Math.min(MAX_KEYS, Math.ceil(WAVE_BYTES / largest))) {
+      const wave = takeWave(left, size);
+      const requests = wave.map(({ rangeId, picks }) => ({
+        rangeId,
+        body: encodeForwarded(args, db, protocol, picks),
+      }));
+      const outcomes = await new Promise<readonly RequestOutcome[]>((resolve) =>
+        sendRequests(ringHost.leaders, terms, requests, resolve),
+      );
+      for (const [i, outcome] of outcomes.entries()) {
+        if (outcome.outcome !== 'answered' || isErrorRange(outcome.reply)) return [outcomeReply(outcome), outcomes];
+        const { picks } = wave[i] as Keys;
+        for (const [at, value] of elementRanges(outcome.reply).entries()) {
+          values[(picks[at + 1] as number) - 1] = value;
+          largest = Math.max(largest, value.length);
+          bytes += value.length;
+          all.bytes += value.length;
+        }
+      }
+      session.largestValueBytes = largest;
+      if (bytes > MAX_REPLY_BYTES) return [TOO_LONG, outcomes];
+      if (left.length === 0) return [encodeArray(values), outcomes];
+      if (bytes > WAVE_BYTES && all.bytes > MAX_REPLY_BYTES) return [NO_ROOM, outcomes];
+    }
+  } finally {
+    all.bytes -= bytes;
+  }
+}
+
+/**
+ * The number of keys in the first batch of reads. Its limit is lower than for later batches, because the estimated
+ * value size comes from the previous MGET and may be wrong.
+ */
+function firstWaveKeys({ largestValueBytes }: Session): number {
+  if (largestValueBytes === 0) return FIRST_KEYS.unknown;
+  return Math.min(FIRST_KEYS.estimated, Math.ceil(WAVE_BYTES / largestValueBytes));
+}
+
+/** Removes the next batch to read, at most `size` keys, from the end of `left`, and returns it. */
+function takeWave(left: Keys[], size: number): Keys[] {
+  const wave: Keys[] = [];
+  for (let room = size; room > 0 && left.length > 0; ) {
+    const { rangeId, picks } = left.at(-1) as Keys;
+    wave.push(picks.length - 1 > room ? { rangeId, picks: [0, ...picks.splice(-room)] } : (left.pop() as Keys));
+    room -= (wave.at(-1) as Keys).picks.length - 1;
+  }
+  return wave;
+}

@@ -1,0 +1,45 @@
+/**
+ * Runs a read-only command, such as LCS, on keys in several slots. Each value is read from its own leader, and the
+ * command then runs on this node. The command must read its values with `copyValue`.
+ */
+import { assert } from '@torc/base/assert';
+import { ringPositionOf } from '@torc/base/position';
+import { argsFrom, copyArgs } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import { withHeldBytes, type ReplyRenderer } from '../render.ts';
+import type { RingAccess } from '../ring-access.ts';
+import { runCommand } from '../run-command.ts';
+import { keyArguments } from '../table/keys.ts';
+import { encodeForwarded } from './wire-format.ts';
+import { outcomeReply } from './outcome-reply.ts';
+import { bulkOf, isError } from './reply-parsing.ts';
+import { type HashRangeRequest, sendAll } from './send.ts';
+
+export function runOnFetchedValues(
+  outer: Call,
+  ringHost: RingAccess,
+  command: Command,
+  settle: (render: ReplyRenderer) => void,
+): void {
+  const call = outer.nested(copyArgs(outer.args), outer.db);
+  const keys = keyArguments(command, call.args);
+  const requests = keys.map((arg): HashRangeRequest => {
+    const key = call.copy(arg);
+    const rangeId = ringHost.leaders.rangeIdAt(call.db, ringPositionOf(key, 0, key.length));
+    assert(rangeId !== undefined, 'the bucket exists');
+    return { rangeId, body: encodeForwarded(argsFrom(['GET', key]), call.db, 2) };
+  });
+  sendAll(call, ringHost, requests, { writes: false }, (outcomes) => {
+    const replies = outcomes.map(outcomeReply);
+    const failed = replies.find(isError);
+    if (failed !== undefined) return settle((reply) => reply.raw(failed));
+    call.reads = new Map(replies.map((value, i) => [keys[i] as number, bulkOf(value)]));
+    const run: ReplyRenderer = () => {
+      call.begin();
+      runCommand(call, command);
+    };
+    const heldBytes = replies.reduce((sum, { length }) => sum + length, 0);
+    settle(withHeldBytes(heldBytes, run));
+  });
+}

@@ -1,0 +1,17 @@
+/** Decides when a command that builds a collection yields. It stores pages only at a yield, so bytes count too. */
+const STEP_WORK = 64;
+
+/** An element counts once more for each multiple of this size. */
+const BYTES_PER_WORK = 4096;
+
+export class YieldPacer {
+  #work = 0;
+
+  /** Counts one element, and returns whether the command should yield now. */
+  shouldYield(elementBytes: number): boolean {
+    this.#work += 1 + Math.floor(elementBytes / BYTES_PER_WORK);
+    if (this.#work < STEP_WORK) return false;
+    this.#work = 0;
+    return true;
+  }
+}

@@ -1,0 +1,25 @@
+/** Reads the full record of a key, and formats version identifiers (dots) and replica names for replies. */
+import { type Dot, nodeOfDot } from '@torc/base/record/dot';
+import type { TorcRecord } from '@torc/base/record/record';
+import type { TorcNode } from '@torc/node/node';
+import type { Call } from '../call.ts';
+import { readKey } from '../key-access.ts';
+
+/** Returns this node's record, with all versions, of the key in argument 1. */
+export function localRecordOf(call: Call): TorcRecord | undefined {
+  const { args, keyspace, db } = call;
+  readKey(call, 1);
+  return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
+}
+
+export function dotText(node: TorcNode, dot: Dot): string {
+  return `${node.nameOf(nodeOfDot(dot))}:${dot.stamp}`;
+}
+
+/**
+ * Converts numeric node ids to member names, for the reply field `homes`, which lists a key's replicas. Returns an
+ * empty list on a standalone node.
+ */
+export function memberNames(node: TorcNode, actors: readonly number[]): string[] {
+  return node.member === undefined ? [] : actors.map((actor) => node.nameOf(actor));
+}

@@ -1,0 +1,66 @@
+/**
+ * The document that says how programs have used the unsharded databases (`docs/internals/formats/uses.md`).
+ *
+ * It has at most one entry for each database and kind. A merge keeps the later of two entries, and drops those that
+ * precede their database's `cleared` entry. Merges therefore give the same result in any order.
+ */
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
+import { withChecksum } from '../membership/small-file.ts';
+
+/**
+ * - `fails`: a command that a sharded database would reject.
+ * - `loses-atomicity`: a command that a sharded database would run in several independent parts.
+ * - `unrecorded`: a release that keeps no record may have served the database.
+ * - `cleared`: an operator has declared the earlier entries obsolete.
+ */
+const ENTRY_KINDS = ['cleared', 'fails', 'loses-atomicity', 'unrecorded'] as const;
+export type UsageEntryKind = (typeof ENTRY_KINDS)[number];
+
+export interface UsageEntry {
+  readonly db: number;
+  readonly kind: UsageEntryKind;
+  /** Wall-clock time, in ms since 1970. */
+  readonly atMs: number;
+  /** Printable ASCII, at most `MAX_EXAMPLE_CHARS` long. Empty unless the entry describes a command. */
+  readonly example: string;
+}
+
+export const MAX_EXAMPLE_CHARS = 400;
+
+const HEADER = 'torc uses 1\n';
+const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_CHARS}}))?$`);
+
+/** Returns the entries that remain after a merge, ordered by database and kind. */
+export function mergeEntries(entries: readonly UsageEntry[]): UsageEntry[] {
+  const latest = entries
+    .toSorted((a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(a.example, b.example))
+    .filter(({ db, kind }, at, all) => all[at - 1]?.db !== db || all[at - 1]?.kind !== kind);
+  const clearedMs = new Map(latest.filter(({ kind }) => kind === 'cleared').map(({ db, atMs }) => [db, atMs]));
+  return latest.filter(({ db, kind, atMs }) => kind === 'cleared' || atMs > (clearedMs.get(db) ?? -1));
+}
+
+export function encodeEntries(entries: readonly UsageEntry[]): Uint8Array {
+  const lines = entries.map(({ db, kind, atMs, example }) => `${db} ${kind} ${atMs}${example && ` ${example}`}\n`);
+  return asciiBytes(withChecksum(HEADER + lines.join('')));
+}
+
+/** Throws a `CodecError` if the document is damaged, or has an unknown version. */
+export function decodeEntries(bytes: Uint8Array): UsageEntry[] {
+  const text = latin1Text(bytes);
+  const body = text.slice(0, text.lastIndexOf('sum '));
+  const isIntact = /^[ -~\n]*$/.test(text) && body.startsWith(HEADER) && withChecksum(body) === text;
+  if (!isIntact) throw new CodecError('the record of database uses is damaged');
+  return body.slice(HEADER.length).split('\n').slice(0, -1).map(decodeEntry);
+}
+
+function decodeEntry(line: string): UsageEntry {
+  const [, db, word, atMs, example = ''] = ENTRY_LINE.exec(line) ?? [];
+  const kind = ENTRY_KINDS.find((known) => known === word);
+  if (kind === undefined) throw new CodecError('the record of database uses has an invalid entry');
+  return { db: Number(db), kind, atMs: Number(atMs), example };
+}
+
+function compare(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}

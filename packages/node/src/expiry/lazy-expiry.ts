@@ -1,0 +1,66 @@
+/**
+ * On a standalone node that reports expiries as keyspace events, deletes the expired values that commands have read.
+ * Their events then precede those of the command, as in Redis. A leader does this while it executes the command.
+ * Every node also reports such values to its holds.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import { EngineKey } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
+import { EXPIRY_EVENT_FLAGS } from '../pubsub/keyspace-events.ts';
+
+/** Further keys are left to background expiry. */
+const MAX_KEYS = 1024;
+
+type Parts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore' | 'holds'>;
+
+export class LazyExpiry {
+  readonly #parts: Parts;
+  readonly #isStandalone: () => boolean;
+  #keys: EngineKey[] = [];
+  #timer: Timer | undefined;
+
+  constructor(parts: Parts, isStandalone: () => boolean) {
+    this.#parts = parts;
+    this.#isStandalone = isStandalone;
+    parts.recordStore.expiries.onFound = (key, expiresAtMs) => {
+      for (const hold of parts.holds.all) hold.noteExpired(key, expiresAtMs);
+      this.#add(key);
+    };
+  }
+
+  /** Call between two commands. Without a call, the values are deleted in the next turn. */
+  deleteAll(): void {
+    if (this.#keys.length === 0) return;
+    const { clock, engine, expirer } = this.#parts;
+    const keys = this.#take();
+    if (!this.#isStandalone()) return;
+    try {
+      for (const key of keys) engine.withLoaded(() => expirer.expire(key, clock.wallMs()));
+    } catch (error) {
+      // The command has its reply, and background expiry tries again.
+      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    }
+  }
+
+  close(): void {
+    this.#parts.recordStore.expiries.onFound = undefined;
+    this.#take();
+  }
+
+  #add({ bucket, bytes, start, end }: EngineKey): void {
+    const { broker, ports } = this.#parts;
+    if ((broker.eventClasses & EXPIRY_EVENT_FLAGS) === 0 || this.#keys.length >= MAX_KEYS || !this.#isStandalone())
+      return;
+    this.#keys.push(new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start));
+    this.#timer ??= ports.clock.setTimer(0, () => this.deleteAll());
+  }
+
+  #take(): EngineKey[] {
+    const keys = this.#keys;
+    this.#keys = [];
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    return keys;
+  }
+}

@@ -1,0 +1,273 @@
+/**
+ * Serves one command without the partition's leader. The command is either a read, or a write that does not depend on
+ * the stored value. There are three steps:
+ *
+ * 1. The records of its keys are read from as many replicas as the consistency level requires.
+ * 2. The command runs locally on the merged records.
+ * 3. Its writes are stored as hints, for later delivery to the leader. They are always stored on the local disk, and on
+ *    as many disks in total as the level requires.
+ *
+ * Each step waits for a peer's reply for as long as that peer is reachable. With a sloppy quorum, the command then
+ * continues with the replies that it has. A sloppy quorum also uses other nodes (*stand-ins*) in place of unreachable
+ * replicas. A stand-in has no replica of the partition, and only stores and returns hints.
+ */
+import { assert } from '@torc/base/assert';
+import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
+import type { RequestId } from '@torc/cluster/replication/messages';
+import { isQuorumMet, type LeaderlessQuorum } from '@torc/cluster/quorum/requirements';
+import type { EngineKey } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
+import { Keyspace } from '../store/keyspace.ts';
+import {
+  type CommandResult,
+  type CommandRunner,
+  type RequestHead,
+  type RequestOutcome,
+  unknownOutcome,
+  type LeaderlessProgress,
+} from '../request.ts';
+import { rejected } from '../outcome.ts';
+import { MergedRecords, encodeChangeList } from './merged-records.ts';
+import type { HintMaker } from './hint-maker.ts';
+import type { HintPolicy } from './hint-policy.ts';
+import type { LocalReader } from './local-reader.ts';
+import { LeaderlessOverlay } from './leaderless-overlay.ts';
+
+/**
+ * How long a sloppy-quorum command waits for peers that appear to be up. The limit applies separately to reading
+ * records and to storing hints.
+ */
+const PEER_WAIT_MS = 500;
+
+const TOO_OLD =
+  "hints for the key's partition have waited longer than --hint-age for a leader: bring back a majority of its replicas";
+
+export interface LeaderlessHost {
+  readonly node: NodeParts;
+  readonly localReader: LocalReader;
+  readonly maker: HintMaker;
+  readonly policy: Pick<HintPolicy, 'hintAgeMs'>;
+  runner(): CommandRunner;
+  /** Returns this node's store of hinted writes, or `undefined` if the node cannot store hints at the moment. */
+  hints(): HintedHandoff | undefined;
+  isReachable(node: number): boolean;
+  nextId(): RequestId;
+  standInsOf(partition: number): readonly number[];
+  /**
+   * Requests the keys' records from another node. If `isStandIn`, that node has no replica and returns the hinted
+   * writes that it holds instead. The reply is passed to `fetched`.
+   */
+  fetch(node: number, count: number, rangeId: number, keys: Uint8Array, isStandIn: boolean): void;
+  /** Schedules a call of `advance` for the end of this event-loop turn. */
+  wake(): void;
+}
+
+export interface LeaderlessRequest {
+  readonly command: RequestHead;
+  partition(): number;
+  readonly id: RequestId;
+  readonly keys: readonly EngineKey[];
+  readonly demand: LeaderlessQuorum;
+  /**
+   * If this write was already sent to a leader, which may have executed it, the logical timestamp of that send.
+   * Otherwise 0.
+   */
+  readonly sentStamp: number;
+  onEnd(outcome: RequestOutcome): void;
+}
+
+export class LeaderlessCommand implements LeaderlessProgress {
+  readonly #host: LeaderlessHost;
+  readonly #request: LeaderlessRequest;
+  readonly #merged = new MergedRecords();
+  #step: 'reads' | 'gathers' | 'keeps' | 'over' = 'reads';
+  /** The ids of the nodes that have completed the command's current step (reading records or storing hints). */
+  #done: number[] = [];
+  #awaited: number[] = [];
+  #sinceMs = 0;
+  /**
+   * A lower bound on the timestamps of the command's writes. Tombstones newer than this must not be purged while the
+   * command runs.
+   */
+  #stamp = 0;
+  #stored: { readonly hints: HintedHandoff; readonly ids: RequestId[]; readonly result: CommandResult } | undefined;
+
+  constructor(host: LeaderlessHost, request: LeaderlessRequest) {
+    this.#host = host;
+    this.#request = request;
+  }
+
+  /** Whether the command's write may take effect, even if the client receives an error. */
+  get hasWritten(): boolean {
+    return this.#stored !== undefined;
+  }
+
+  begin(): void {
+    const { command, demand, keys, id } = this.#request;
+    this.#readLocally((hasCompleteReplica) => {
+      if (hasCompleteReplica) this.#done.push(this.#self);
+      if (isQuorumMet(demand, this.#done)) return this.#run(hasCompleteReplica);
+      this.#await('gathers', this.#reachable());
+      const list = encodeChangeList(keys);
+      for (const node of this.#awaited) {
+        this.#host.fetch(node, id.count, command.rangeId, list, !demand.nodes.includes(node));
+      }
+    });
+  }
+
+  /** Handles a node's reply. `records` is undefined if the node has no complete replica. */
+  fetched(node: number, records: Uint8Array | undefined): void {
+    if (this.#step !== 'gathers' || !this.#awaited.includes(node)) return;
+    if (records !== undefined) {
+      this.#merged.addList(records);
+      if (this.#request.demand.nodes.includes(node)) this.#done.push(node);
+    }
+    this.lost(node);
+  }
+
+  /** Stops waiting for a reply from the given node in the current step. */
+  lost(node: number): void {
+    this.#awaited = this.#awaited.filter((other) => other !== node);
+  }
+
+  advance(nowMs: number): void {
+    const { demand } = this.#request;
+    const isLate = demand.isSloppy && nowMs - this.#sinceMs >= PEER_WAIT_MS;
+    const waits = this.#awaited.some((node) => this.#host.isReachable(node));
+    if (this.#step === 'gathers') {
+      if (isQuorumMet(demand, this.#done) || !waits || (isLate && this.#mayRun())) this.#endGathering();
+    } else if (this.#step === 'keeps') this.#endStoring(waits && !isLate);
+  }
+
+  close(): void {
+    this.#step = 'over';
+    for (const id of this.#stored?.ids ?? []) this.#stored?.hints.release(id);
+  }
+
+  get #self(): number {
+    return this.#host.node.identity.actor;
+  }
+
+  /**
+   * Returns the other nodes to contact for this command: the reachable nodes that hold a replica. If there are too few
+   * of these for a sloppy quorum, it adds nodes that store hinted writes in place of the unreachable replicas.
+   */
+  #reachable(): number[] {
+    const { demand } = this.#request;
+    const isReachable = (node: number): boolean => this.#host.isReachable(node);
+    const replicas = demand.nodes.filter(isReachable);
+    const lacking = demand.isSloppy ? demand.count - replicas.length : 0;
+    const standIns =
+      lacking > 0 ? this.#host.standInsOf(this.#request.partition()).filter(isReachable).slice(0, lacking) : [];
+    return [...replicas, ...standIns].filter((node) => node !== this.#self);
+  }
+
+  #await(step: 'gathers' | 'keeps', nodes: number[]): void {
+    this.#step = step;
+    this.#awaited = nodes;
+    this.#sinceMs = this.#host.node.ports.clock.monotonicMs();
+    this.#host.wake();
+  }
+
+  #readLocally(onRead: (hasCompleteReplica: boolean) => void): void {
+    const { keys } = this.#request;
+    this.#step = 'reads';
+    this.#host.localReader.read(keys, this.#merged, (hasCompleteReplica) => {
+      if (this.#step !== 'over') onRead(hasCompleteReplica);
+    });
+  }
+
+  /**
+   * Whether enough replicas were read to run the command. With a sloppy quorum, the command may run even if no replica
+   * was read, except in two cases:
+   *
+   * - The command is a read, and no record is known for one of its keys. It would wrongly report that key as absent.
+   * - The database keeps concurrent versions (siblings). A write cannot supersede versions that it has not read.
+   */
+  #mayRun(): boolean {
+    const { command, demand, keys } = this.#request;
+    if (!demand.isSloppy) return isQuorumMet(demand, this.#done);
+    if (this.#done.length > 0) return true;
+    return keys.every((key) => !this.#host.maker.keepsSiblings(key) && (command.writes || this.#merged.get(key)));
+  }
+
+  #endGathering(): void {
+    const { command, demand } = this.#request;
+    // Read the local records again before running the command. Other commands may have changed them while this one was
+    // waiting for replies from other nodes.
+    if (this.#mayRun()) return this.#readLocally((hasCompleteReplica) => this.#run(hasCompleteReplica));
+    this.#refuse(
+      `${this.#done.length} of the key's replicas replied, but level ${command.level} requires ${demand.count}`,
+    );
+  }
+
+  #run(hasCompleteReplica: boolean): void {
+    const { maker, node } = this.#host;
+    const { command, sentStamp } = this.#request;
+    const overlay = new LeaderlessOverlay(node, this.#merged, (write) => {
+      const record = maker.make({ ...write, hasCompleteReplica, sentStamp });
+      this.#stamp ||= sentStamp || node.stamps.last;
+      return record;
+    });
+    const nowMs = node.ports.clock.monotonicMs();
+    const result = this.#host.runner().run(command.body, this.#request.partition(), nowMs, new Keyspace(overlay));
+    assert(!(result instanceof Promise), 'a command on gathered records must not wait for the disk');
+    const hints = this.#host.hints();
+    const { hintAgeMs } = this.#host.policy;
+    if (overlay.written.length > 0 && (hints?.waitedMs(this.#request.partition()) ?? 0) >= hintAgeMs) {
+      return this.#refuse(sentStamp > 0 ? TOO_OLD : `${TOO_OLD}; nothing was written`);
+    }
+    if (overlay.written.length > 0 && hints !== undefined) return this.#storeHints(hints, overlay.written, result);
+    // Return an error if the command's writes cannot be stored as hints. Do the same if the command wrote nothing here
+    // but was sent to a leader earlier. That leader may have executed it, so the local result (possibly an error) must
+    // not be reported as final.
+    if (overlay.written.length > 0 || sentStamp > 0)
+      return this.#refuse('this node cannot store the write as a hint (for later delivery to a leader) at the moment');
+    this.#answer(result);
+  }
+
+  #storeHints(hints: HintedHandoff, written: readonly Uint8Array[], result: CommandResult): void {
+    const { id } = this.#request;
+    const ids = written.map((_, at) => (at === 0 ? id : this.#host.nextId()));
+    const counts = new Map<number, number>();
+    const onKept = (node: number): void => {
+      counts.set(node, (counts.get(node) ?? 0) + 1);
+      if (counts.get(node) !== ids.length) return;
+      this.#done.push(node);
+      this.lost(node);
+    };
+    this.#stored = { hints, ids, result };
+    this.#done = [];
+    this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
+    for (const [at, changes] of written.entries()) {
+      const hint = { id: ids[at] as RequestId, partition: this.#request.partition(), stamp: this.#stamp, changes };
+      hints.keep(hint, this.#awaited, onKept);
+    }
+  }
+
+  #isEnough(holders: readonly number[]): boolean {
+    const { demand } = this.#request;
+    return demand.isSloppy ? holders.length >= demand.count : isQuorumMet(demand, holders);
+  }
+
+  #endStoring(waits: boolean): void {
+    assert(this.#stored !== undefined, 'hints must exist in this step');
+    const { result, hints } = this.#stored;
+    if (hints !== this.#host.hints())
+      return this.#request.onEnd(unknownOutcome('this node could not write the hint to its disk'));
+    // Wait for the local disk even if enough others replied. Otherwise a local read after a crash could miss this
+    // write.
+    if (!this.#done.includes(this.#self)) return;
+    if (this.#isEnough(this.#done) || (!waits && this.#request.demand.isSloppy)) this.#answer(result);
+    else if (!waits) this.#request.onEnd(unknownOutcome('too few replicas stored the write as a hint'));
+  }
+
+  #answer({ heldBy, reply }: CommandResult): void {
+    const holders = this.#done;
+    this.#request.onEnd({ outcome: 'answered', reply: heldBy?.(holders) ?? reply, disks: holders.length });
+  }
+
+  #refuse(why: string): void {
+    this.#request.onEnd(this.#request.sentStamp > 0 ? unknownOutcome(why) : rejected('unavailable', why));
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Creates new versions of the topology. Normally a group of voting members agrees on each change. At first, however,
+ * one fixed member makes changes on its own. It is called the *authority* (`topology-authority.ts`).
+ *
+ * Once the authority is connected to every member, it hands its role over to the voters. It does so by writing the
+ * topology in a newer format. Older releases, which do not support voting, cannot read that format. A node that is
+ * later downgraded to such a release can therefore never act as the authority again.
+ */
+import { decodeRequest, encodeReply } from '@torc/cluster/agreement/codec';
+import type { Vote } from '@torc/cluster/agreement/messages';
+import { Proposer } from '@torc/cluster/agreement/proposer';
+import { Voter } from '@torc/cluster/agreement/voter';
+import type { VoterRecoveryPlan } from '@torc/cluster/agreement/voter-recovery';
+import { withNextEpoch } from '@torc/cluster/topology/edits';
+import { withHistoryEntry } from '@torc/cluster/topology/history';
+import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
+import { usesTopologyVoting, TopologyError, type Topology } from '@torc/cluster/topology/topology';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/messages';
+import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
+import { tryDecode } from '../peers/receive-message.ts';
+import { TopologyAuthority, type TopologyAuthorityParts } from './topology-authority.ts';
+import { membersLackingCollections } from './collections-upgrade.ts';
+import { announceTopology, exchangeTopologies } from './spread-topology.ts';
+import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
+import { voterHost, type VoterHostParts } from './voter-host.ts';
+
+/**
+ * Timeout for two operations: switching from a single decision-making node to agreement among the voting members, and
+ * `torc topology recover`.
+ */
+const WITHIN_MS = 5000;
+
+export interface TopologyEditorParts extends TopologyAuthorityParts, VoterHostParts {
+  readonly vote: Vote;
+}
+
+export class TopologyEditor implements TopologyChanges {
+  readonly #parts: TopologyEditorParts;
+  readonly #authority: TopologyAuthority;
+  readonly #voter: Voter;
+  readonly #proposer: Proposer;
+  #isHandingOver = false;
+
+  constructor(parts: TopologyEditorParts) {
+    const host = voterHost(parts);
+    this.#parts = parts;
+    this.#authority = new TopologyAuthority(parts);
+    this.#voter = new Voter(host, parts.vote);
+    this.#proposer = new Proposer(host, this.#voter);
+    const { handlers } = parts.peers;
+    handlers.onRequest('change-replicas', (from, request, deadlineMs) => this.serve(from, request, deadlineMs));
+    handlers.onRequest('ask-voter', (from, { body }) => this.#vote(from, body));
+    handlers.onRound(() => this.round());
+    exchangeTopologies(parts);
+  }
+
+  /**
+   * The members that can be asked to propose a topology change, in the order in which to try them. All nodes use the
+   * same order, so two members rarely propose at the same time.
+   */
+  get proposers(): readonly number[] {
+    const { ring, peers } = this.#parts;
+    const { voters } = ring.topology;
+    if (!usesTopologyVoting(ring.topology)) return voters.slice(0, 1);
+    return voters.filter((actor) => actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor)));
+  }
+
+  get isLeading(): boolean {
+    const { ring, recoveryStatus } = this.#parts;
+    return recoveryStatus.state === 'sound' && this.proposers[0] === ring.actor;
+  }
+
+  propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
+    if (!usesTopologyVoting(this.#parts.ring.topology)) return this.#authority.propose(change, deadlineMs);
+    return this.#announced(() => this.#proposer.propose(change, deadlineMs));
+  }
+
+  /** Computes the plan for `torc topology recover`, without changing the topology. See `Proposer`. */
+  plan(): Promise<VoterRecoveryPlan | undefined> {
+    return this.#proposer.plan();
+  }
+
+  recover(gone: readonly number[]): Promise<boolean> {
+    return this.#announced(() => this.#proposer.recover(gone, this.#parts.clock.monotonicMs() + WITHIN_MS));
+  }
+
+  async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<ReplyBody> {
+    const { ring } = this.#parts;
+    const change: TopologyChange = (now) => {
+      const edits = requestedEdits(now, from, request);
+      return edits.length === 0 && !isLoss(request) ? undefined : changeReplicas(now, edits);
+    };
+    try {
+      const isMade = await (isLoss(request) && from === ring.actor && !usesTopologyVoting(ring.topology)
+        ? this.#authority.proposeAfterLoss(change, deadlineMs)
+        : this.propose(change, deadlineMs));
+      if (isMade) return { kind: 'replicas-changed', document: ring.bytes };
+      return refusalReply('not-authority', 'this node could not commit the requested topology change');
+    } catch (error) {
+      if (!(error instanceof TopologyError)) throw error;
+      return refusalReply('bad-message', error.message);
+    }
+  }
+
+  async #vote(from: number, body: Uint8Array): Promise<ReplyBody> {
+    const request = tryDecode(() => decodeRequest(body));
+    if (request === undefined) return refusalReply('bad-message', 'malformed request to a voter');
+    const reply = await this.#voter.serve(from, request);
+    if (reply === undefined)
+      return refusalReply('not-authority', 'this node cannot vote on topology changes at the moment');
+    return { kind: 'voted', body: encodeReply(reply) };
+  }
+
+  /**
+   * Called once per gossip round. If this node still changes the topology on its own, it transfers that role to the
+   * group of voting members as soon as it is connected to all members.
+   */
+  round(): void {
+    const { clock, ring, peers } = this.#parts;
+    if (usesTopologyVoting(ring.topology) || this.#isHandingOver || !this.isLeading) return;
+    const canVote = (actor: number): boolean => actor === ring.actor || peers.isConnected(actor);
+    const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
+    if (!isTime(ring.topology)) return;
+    const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
+    const handOver: TopologyChange = (now) => {
+      const upgrade =
+        membersLackingCollections(now, this.#parts).length === 0 ? ({ allowsCollections: true } as const) : {};
+      return isTime(now) ? withHistoryEntry(now, withNextEpoch(now, upgrade), author) : undefined;
+    };
+    this.#isHandingOver = true;
+    void runInBackground(
+      clock,
+      this.#authority.propose(handOver, clock.monotonicMs() + WITHIN_MS).finally(() => {
+        this.#isHandingOver = false;
+      }),
+    );
+  }
+
+  /**
+   * Runs `work`, and sends the topology to all members if `work` changed it. Gossip would deliver the new topology too,
+   * but more slowly. Speed matters because a partition whose replica configuration has changed is blocked until all its
+   * replicas have the new topology.
+   */
+  async #announced(work: () => Promise<boolean>): Promise<boolean> {
+    const { ring, peers, stamps } = this.#parts;
+    const { epoch } = ring;
+    const isAgreedOn = await work();
+    if (ring.epoch > epoch) announceTopology(ring, peers, stamps);
+    return isAgreedOn;
+  }
+}
+
+type ReplicasRequest = Pick<ChangeReplicasRequest, 'change' | 'replicas'>;
+
+/**
+ * Whether the request reports that its sender has lost its disk. Such a request always produces a new topology version
+ * (epoch), even if no replica's state changes.
+ */
+function isLoss({ change, replicas }: ReplicasRequest): boolean {
+  return change === 'rebuilding' && replicas.length === 0;
+}
+
+function requestedEdits(topology: Topology, from: number, request: ReplicasRequest): readonly ReplicaEdit[] {
+  if (isLoss(request)) return lossEdits(topology, from);
+  return flagEdits(topology, from, request.replicas, request.change === 'rebuilding');
+}
+
+/**
+ * Returns the topology edits that mark a node's replicas as rebuilding after it has lost its disk. The node's Raft
+ * votes are lost too, so each of its partitions gets a new configuration version, which supersedes all earlier terms.
+ */
+function lossEdits(topology: Topology, actor: number): readonly ReplicaEdit[] {
+  const edits: ReplicaEdit[] = [];
+  for (const { name, placements } of topology.classes) {
+    for (const [partition, { replicas }] of placements.entries()) {
+      // Skip partitions that have no replica on this node, and those with no other replica to rebuild it from.
+      if (replicas.length < 2 || !replicas.some((replica) => replica.actor === actor)) continue;
+      edits.push({ kind: 'rebuilding', placementClass: name, partition, actor });
+    }
+  }
+  return edits;
+}
+
+function flagEdits(
+  topology: Topology,
+  actor: number,
+  names: readonly ReplicaReference[],
+  rebuilding: boolean,
+): readonly ReplicaEdit[] {
+  return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {
+    const now = topology.classes.find(({ name }) => name === placementClass)?.placements[partition];
+    const replica = now?.replicas.find((one) => one.actor === actor);
+    // Ignore the request for a newly added replica that does not vote yet. Only the partition's leader may report such
+    // a replica as complete.
+    if (now?.number !== placement || replica?.rebuilding !== !rebuilding || !replica.counted) return [];
+    return [{ placementClass, partition, actor, kind: 'flag', rebuilding }];
+  });
+}

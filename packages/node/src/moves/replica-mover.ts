@@ -1,0 +1,225 @@
+/**
+ * Moves replicas to their planned nodes and to spares, and completes membership changes. It supplies the timers and
+ * messages for the logic in `@torc/cluster/moves`.
+ *
+ * Every member tracks which members are down. The preferred proposer of topology changes collects reports from the
+ * others and proposes the next steps. It sends no messages while there is nothing to do.
+ */
+import type { Timer } from '@torc/base/ports/clock';
+import { mayHaveCompletionStep, nextCompletionStep } from '@torc/cluster/moves/change-completion';
+import {
+  hasSpares,
+  type TargetPlacement,
+  targetPlacementCacheKey,
+  targetPlacementOf,
+} from '@torc/cluster/moves/target-placement';
+import {
+  type PlantedMoveBugs,
+  nextSteps,
+  type MemberReports,
+  type MoveInputs,
+  partitionsToReview,
+} from '@torc/cluster/moves/next-steps';
+import { deadLeavingMembers, openChanges } from '@torc/cluster/moves/open-changes';
+import { type MemberAvailability, AvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
+import { withNextEpoch } from '@torc/cluster/topology/edits';
+import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
+import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
+import { usesTopologyVoting, type Topology } from '@torc/cluster/topology/topology';
+import { runInBackground } from '@torc/storage/background-errors';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { Partitions } from '../replication/partitions.ts';
+import type { GossipHost } from '../membership/gossip-host.ts';
+import type { TopologyChanges } from '../membership/topology-changes.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import { MemberQueries, type MemberQueriesParts, type DiskUsageReplies, type SurveyReplies } from './member-queries.ts';
+
+export const DEFAULT_SPARE_AFTER_MS = 60_000;
+
+/**
+ * The first version of the topology format that allows replicas to move between nodes.
+ *
+ * A cluster upgrades to this version only when two conditions hold. Every member supports moves. No member still holds
+ * data from an old release with leaderless replication, which a move must not drop. The version thus records in the
+ * topology that both conditions were met, so they need not be checked with a member that is down.
+ */
+export const REPLICA_MOVES_FORMAT = 3;
+
+/**
+ * Intervals between checks for replica moves that can proceed. `moving` applies for `movingFor` ms after a move has
+ * made progress, and `resting` applies otherwise. Each check batches its changes into one new topology, because every
+ * topology costs each member several syncs.
+ */
+const POLL_MS = { resting: 500, moving: 200, movingFor: 2000 };
+const PROPOSE_MS = 5000;
+
+export interface ReplicaMoverParts extends MemberQueriesParts, Dependencies<'clock' | 'probe'> {
+  readonly gossip: Pick<GossipHost, 'statusOf'>;
+  readonly changes: TopologyChanges;
+  /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
+  readonly spareAfterMs: number;
+}
+
+type NumberOf = (placementClass: string, partition: number) => number;
+
+export class ReplicaMover {
+  readonly queries: MemberQueries;
+  readonly #parts: ReplicaMoverParts;
+  readonly #watch: AvailabilityTracker;
+  readonly #plantedBugs: PlantedMoveBugs;
+  #known:
+    | { readonly topology: Topology; readonly key: string | undefined; readonly targetPlacement: TargetPlacement }
+    | undefined;
+  #timer: Timer | undefined;
+  #steppedMs = Number.NEGATIVE_INFINITY;
+  #isBusy = false;
+  #isClosed = false;
+
+  constructor(parts: ReplicaMoverParts) {
+    this.#parts = parts;
+    this.queries = new MemberQueries(parts);
+    this.#watch = new AvailabilityTracker(parts.spareAfterMs);
+    this.#plantedBugs = {
+      countsUnfilled: parts.probe.planted('move-counted-unfilled'),
+      stepsUnserved: parts.probe.planted('move-before-last-in-force'),
+      stepsTwice: parts.probe.planted('move-two-steps-at-once'),
+    };
+    parts.ring.onChange((topology) => {
+      if (openChanges(topology).length > 0) this.#steppedMs = parts.clock.monotonicMs();
+    });
+  }
+
+  /**
+   * The planned assignment of all replicas to nodes. `undefined` if the topology's format version is too old to allow
+   * replica moves.
+   */
+  get targetPlacement(): TargetPlacement | undefined {
+    const { topology } = this.#parts.ring;
+    return topology.formatNumber >= REPLICA_MOVES_FORMAT ? this.#homePlanOf(topology) : undefined;
+  }
+
+  begin(): void {
+    const { clock } = this.#parts;
+    const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor;
+    this.#timer = clock.setTimer(isMoving ? POLL_MS.moving : POLL_MS.resting, () => {
+      this.begin();
+      this.#poll();
+    });
+  }
+
+  /** Whether this node's failure detector or gossip considers the member down. */
+  isDown(actor: number): boolean {
+    const { gossip, peers, ring } = this.#parts;
+    return actor !== ring.actor && (peers.isDown(actor) || gossip.statusOf(actor).health === 'down');
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #poll(): void {
+    const { changes, clock, ring } = this.#parts;
+    const members = ring.topology.members.map(({ actor }) => actor);
+    const seen = this.#watch.observe(members, (actor) => this.isDown(actor), clock.monotonicMs());
+    const quiesced = quiescedMembersOf(ring.topology, clock.wallMs());
+    const presence = { ...seen, away: new Set([...seen.away].filter((actor) => !quiesced.has(actor))) };
+    if (this.#isBusy || !changes.isLeading) return;
+    this.#isBusy = true;
+    const round =
+      ring.topology.formatNumber >= REPLICA_MOVES_FORMAT
+        ? this.#step(presence).then(() => this.#endChange(presence))
+        : this.#allowMoves();
+    void runInBackground(
+      clock,
+      round.finally(() => {
+        this.#isBusy = false;
+      }),
+    );
+  }
+
+  async #allowMoves(): Promise<void> {
+    const { changes, clock, peers, ring, spareAfterMs } = this.#parts;
+    const { members } = ring.topology;
+    if (!usesTopologyVoting(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
+    if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
+    if (!hasSpares(this.#homePlanOf(ring.topology))) return;
+    const answers = await this.queries.survey([]);
+    if (this.#isClosed || !members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false)) return;
+    await changes.propose(
+      (now) =>
+        now.formatNumber < REPLICA_MOVES_FORMAT
+          ? withNextEpoch(now, { formatNumber: REPLICA_MOVES_FORMAT })
+          : undefined,
+      clock.monotonicMs() + PROPOSE_MS,
+    );
+  }
+
+  async #step(presence: MemberAvailability): Promise<void> {
+    const { changes, clock, probe, ring } = this.#parts;
+    const situationOf = (topology: Topology): MoveInputs => {
+      return { ...presence, topology, targetPlacement: this.#homePlanOf(topology), flaws: this.#plantedBugs };
+    };
+    const asked = partitionsToReview(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
+    if (asked.length === 0) return;
+    const [partitions, bits] = [new Partitions(ring.topology), ring.topology.partitionBits];
+    const numberOf: NumberOf = (placementClass, index) => partitions.numberAt(placementClass, index) ?? -1;
+    const numbers = asked.map(({ placementClass, partition }) => numberOf(placementClass, partition));
+    const [surveys, diskUsages] = await Promise.all([
+      this.queries.survey(numbers),
+      deadLeavingMembers(ring.topology, presence.down).length > 0 ? this.queries.queryDiskUsage(numbers) : undefined,
+    ]);
+    const reports = reportsOf(surveys, diskUsages, numberOf);
+    const stepsAt = (topology: Topology): ReplicaEdit[] =>
+      topology.partitionBits === bits ? nextSteps(situationOf(topology), reports) : [];
+    const steps = stepsAt(ring.topology);
+    if (this.#isClosed || steps.length === 0) return;
+    // The topology may change before the proposal is applied, so the move steps are recomputed from the newest one.
+    // Reusing the members' reports is safe: each names the version of the replica list that it describes, and an
+    // outdated report produces no step.
+    const change = (now: Topology): Topology | undefined => {
+      const edits = stepsAt(now);
+      return edits.length === 0 ? undefined : changeReplicas(now, edits);
+    };
+    if (!(await changes.propose(change, clock.monotonicMs() + PROPOSE_MS))) return;
+    this.#steppedMs = clock.monotonicMs();
+    for (const { kind } of steps) if (kind !== 'order') probe.reached(`moves: ${kind}`);
+  }
+
+  async #endChange({ down }: MemberAvailability): Promise<void> {
+    const { changes, clock, ring } = this.#parts;
+    if (this.#isClosed || !mayHaveCompletionStep(ring.topology, down)) return;
+    const diskUsages = await this.queries.queryDiskUsage([]);
+    const drained = new Map([...diskUsages].map(([actor, { drainedFor }]) => [actor, drainedFor]));
+    const facts = { down, up: new Set(diskUsages.keys()), drained, wallMs: clock.wallMs() };
+    if (this.#isClosed || nextCompletionStep(ring.topology, facts) === undefined) return;
+    await changes.propose((now) => nextCompletionStep(now, facts), clock.monotonicMs() + PROPOSE_MS);
+  }
+
+  #homePlanOf(topology: Topology): TargetPlacement {
+    if (this.#known?.topology === topology) return this.#known.targetPlacement;
+    const key = targetPlacementCacheKey(topology);
+    const known = key !== undefined && this.#known?.key === key ? this.#known.targetPlacement : undefined;
+    this.#known = { topology, key, targetPlacement: known ?? targetPlacementOf(topology) };
+    return this.#known.targetPlacement;
+  }
+}
+
+function reportsOf(
+  surveys: SurveyReplies,
+  diskUsages: DiskUsageReplies | undefined,
+  numberOf: NumberOf,
+): MemberReports {
+  // A former leader may report on a partition as well as the current one. Sort by the version of the replica list, so
+  // that the newest report for each partition wins.
+  const all = [...surveys.values()].flatMap(({ served }) => served).sort((a, b) => a.placement - b.placement);
+  const served = new Map(all.map((report) => [report.partition, report]));
+  return {
+    rooms: new Map([...surveys].map(([actor, { room }]) => [actor, room])),
+    served: (placementClass, partition) => served.get(numberOf(placementClass, partition)),
+    reached: ({ placementClass, partition }, actor) => {
+      const number = numberOf(placementClass, partition);
+      return diskUsages?.get(actor)?.reached.find((one) => one.partition === number)?.placement;
+    },
+  };
+}

@@ -1,0 +1,413 @@
+/**
+ * The storage of the replication protocol. It keeps this node's replicas and their persisted replication state as
+ * records in the storage engine.
+ *
+ * The caller must:
+ * - make the engine keep its whole commit log (`logRetention`) until this object is constructed and takes over log
+ *   retention;
+ * - call `begin` before each command that runs on this node, and `written` after it;
+ * - call `tick` on each timer tick of the protocol;
+ * - call `refused` after the engine has rolled a log batch back, and then reload each partition's state with `found`.
+ */
+import { DiskError, Refusal } from '@torc/base/errors';
+import type { BacklogHistory } from '@torc/cluster/replication/backlog';
+import {
+  type ChangeRange,
+  type Changes,
+  changesIn,
+  type ReplicaStore,
+  type MergeSource,
+  type KeyPage,
+  type EncodedKeys,
+  type KeySet,
+  type RecordPage,
+  type PartitionKeyRange,
+  rangeOf,
+} from '@torc/cluster/replication/changes';
+import { type Entries, partitionAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
+import type { StoredPartition } from '@torc/cluster/leadership';
+import type {
+  PersistedPartitionState,
+  UnchangedLogRange,
+  PersistedStreamState,
+} from '@torc/cluster/replication/persisted-state';
+import type { RequestId, Hint } from '@torc/cluster/replication/messages';
+import type { LogPosition } from '@torc/cluster/replication/position';
+import { EMPTY_REPLICA_STATE } from '@torc/cluster/replication/replica';
+import { copyEntryKeys } from '@torc/storage/commit-log/entry';
+import { bucketAt, type EngineKey, isPageBucket } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
+import { RecordOverwriter } from '../store/record-overwriter.ts';
+import { LogBookmarks } from './replica-store/bookmarks.ts';
+import { keyList, keysIn } from './replica-store/change-list.ts';
+import { DroppedPartitions } from './replica-store/dropped-partitions.ts';
+import { ReplicaMerger } from './replica-store/replica-merger.ts';
+import { HintRecords } from './replica-store/hint-records.ts';
+import { EngineKeySet } from './replica-store/key-set.ts';
+import { BackgroundLoads } from './replica-store/background-loads.ts';
+import { readHistories } from './replica-store/log-history.ts';
+import { readUnchangedRange, writeUnchangedRange } from './replica-store/state-codec.ts';
+import { ReplicationStateRecords, commitOpenBatch, unlessDamaged } from './replica-store/state-records.ts';
+import { ReplicationState } from './replica-store/replication-state.ts';
+import { PartitionRecords } from './replica-store/partition-records.ts';
+import { ReceivedPatches } from './replica-store/received-patches.ts';
+import { UncommittedKeyArchive, UncommittedChanges } from './replica-store/uncommitted-key-archive.ts';
+import { UncommittedBatches } from './replica-store/uncommitted-keys.ts';
+import type { Partitions } from './partitions.ts';
+
+/**
+ * Maximum delay before an idle leader saves its commit position to disk. A busy leader saves the position with its next
+ * write.
+ */
+const IDLE_COMMIT_MS = 1000;
+
+export class EngineReplicaStore implements ReplicaStore {
+  readonly copyKeys: ReplicaStore['copyKeys'] = copyEntryKeys;
+  /**
+   * Called after a write from another node has been merged into a local record. `number` identifies the replication
+   * append that sends the merged record to followers. Reads of the record must wait until that append is committed.
+   */
+  onMerged: (number: number) => void = () => {};
+  /**
+   * Partitions whose changes could not be applied, because a block is damaged or a patch did not find its base. The
+   * caller discards those replicas.
+   */
+  readonly failedPartitions: number[] = [];
+  /** Whether the persisted replication state could not be read because of a damaged block. */
+  isStateLost = false;
+  readonly #parts: NodeParts;
+  readonly #partitions: () => Partitions;
+  readonly #putter: RecordOverwriter;
+  readonly #patches: ReceivedPatches;
+  readonly #records: PartitionRecords;
+  readonly #merger: ReplicaMerger;
+  readonly #unchangedRanges: ReplicationStateRecords;
+  readonly #bookmarks: LogBookmarks;
+  readonly #dropped: DroppedPartitions;
+  #state: ReplicationState;
+  #hints: HintRecords;
+  #archive: UncommittedKeyArchive;
+  #lastNeededBatch = 0;
+  /** The number of log batches that the engine had rolled back when the replication state was last read from disk. */
+  #refusedBatches = 0;
+  /** The uncommitted changes recovered from the commit log. They are read on the first call of `found`. */
+  #tail: UncommittedChanges | undefined;
+  #histories: ReadonlyMap<number, BacklogHistory> | undefined;
+  #commitDueMs = 0;
+
+  constructor(parts: NodeParts, partitions: () => Partitions) {
+    const { engine, ports } = parts;
+    this.#parts = parts;
+    this.#partitions = partitions;
+    this.#putter = new RecordOverwriter(engine);
+    this.#patches = new ReceivedPatches(engine, this.#putter, ports.probe);
+    this.#records = new PartitionRecords(engine, this.#putter, this.#patches, new BackgroundLoads(ports.clock));
+    this.#merger = new ReplicaMerger(parts, this.#putter, this.#records);
+    this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);
+    this.#bookmarks = new LogBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
+    parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
+    this.#dropped = new DroppedPartitions(engine, ports.clock, {
+      isDropped: (partition) => this.#state.isDropped(partition),
+      onDeleted: (partition) => this.#state.forget(partition),
+    });
+    [this.#state, this.#hints, this.#archive] = this.#read();
+    this.#dropAll();
+    if (ports.probe.planted('leader-log-not-kept')) return;
+    engine.logRetention.retainFrom(
+      () => this.#neededBatch(),
+      (segment) => {
+        if (!this.#isAheadOfDisk) this.#archive.add(segment, this.#tails());
+      },
+    );
+  }
+
+  get hints(): readonly Hint[] {
+    return this.#hints.all();
+  }
+
+  get hinted(): HintRecords {
+    return this.#hints;
+  }
+
+  get batch(): number {
+    return this.#parts.engine.openBatch;
+  }
+
+  begin(sentStamp = 0): void {
+    this.#state.beforeLocalWrite();
+    this.#parts.recordStore.running.begin(sentStamp);
+  }
+
+  /**
+   * Returns the client records written since `begin` was called, if any. Records of internal databases are excluded.
+   */
+  written(): ChangeRange | undefined {
+    const changes = this.#parts.recordStore.running.end();
+    if (changes === undefined) this.#state.wroteNothing();
+    return changes;
+  }
+
+  /**
+   * Whether the partition may have records from a release that predates leader-based replication: its stored state is
+   * `old` or missing.
+   */
+  isOld(partition: number): boolean {
+    return (this.#state.found(partition)?.copy.state ?? 'old') === 'old';
+  }
+
+  /** The partition's stored replication state, or `undefined` if there is none. */
+  found(partition: number): StoredPartition | undefined {
+    const mark = this.#state.found(partition);
+    if (mark === undefined) return undefined;
+    this.#tail ??= this.#readTail();
+    const backlog = this.#tail.of(partition, mark.copy.at);
+    if (backlog === undefined) return { mark: { ...mark, copy: EMPTY_REPLICA_STATE }, backlog: [] };
+    this.#histories ??= readHistories(this.#parts, this.#partitions());
+    return { mark, backlog, quiet: this.#unchangedRangeOf(partition), history: this.#histories.get(partition) };
+  }
+
+  /**
+   * Periodically writes the partitions' replication positions to the commit log, and saves the commit position of an
+   * idle leader. With these on disk, recovery from a crash needs no Merkle tree comparison.
+   */
+  tick(protocol: { readonly lastChanges: ReadonlyMap<number, LogPosition> }, nowMs: number): void {
+    this.#histories = undefined;
+    this.#merger.prune();
+    if (this.#parts.engine.isFull || this.#isAheadOfDisk) return;
+    if (this.#bookmarks.isDue(nowMs)) this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
+    if (nowMs < this.#commitDueMs) return;
+    this.#commitDueMs = nowMs + IDLE_COMMIT_MS;
+    this.#state.writeOwnCommit();
+  }
+
+  /** Reloads the replication state from disk after the engine has rolled a log batch back. */
+  refused(): void {
+    [this.#state, this.#hints, this.#archive] = this.#read();
+    this.#forgetLog();
+  }
+
+  /**
+   * Call after the partitions have been split. Replaces each parent partition's stored replication state with state for
+   * its children. The change is written in the current log batch.
+   */
+  onSplit(): void {
+    this.#state.split();
+    this.#forgetLog();
+    this.onRangesChanged();
+  }
+
+  /**
+   * Call after keys were assigned to other partitions. Pending deletions of dropped partitions then use the new key
+   * ranges. The old ranges may include keys of a partition that this node keeps.
+   */
+  onRangesChanged(): void {
+    this.#dropped.clear();
+    this.#dropAll();
+  }
+
+  /** Writes and syncs the open log batch before returning. Returns false if the disk refused it. */
+  commit(): boolean {
+    return commitOpenBatch(this.#parts.engine);
+  }
+
+  /**
+   * Called at shutdown. For each partition, stores the range of replication positions within which its data did not
+   * change. After the restart, replicas whose positions lie in that range are known to have the same data. Without
+   * these ranges, a cluster whose nodes were all stopped would have to compare its replicas by Merkle tree before it
+   * could serve.
+   */
+  noteStop(spans: ReadonlyMap<number, UnchangedLogRange>): void {
+    try {
+      this.#state.writeCommits();
+      for (const [partition, span] of spans)
+        this.#unchangedRanges.put(this.#unchangedRangeKey(partition), (to) => writeUnchangedRange(to, span));
+    } catch (error) {
+      // Ignore a failed write, because a disk failure may be the reason why the node is stopping.
+      if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
+    }
+  }
+
+  rewriteState(): void {
+    this.#state.rewrite();
+    this.#archive.rewrite();
+    for (const hint of this.hints) this.keepHint(hint);
+  }
+
+  put(partition: number, changes: Changes, at: LogPosition): void {
+    this.#state.beforeCatchUp(partition, at);
+    const isApplied = this.#records.put(changes);
+    if (this.#patches.failedOffsets.splice(0).length > 0 || !isApplied) this.failedPartitions.push(partition);
+  }
+
+  putAll(entries: Entries): void {
+    this.#state.beforeAppend();
+    if (!this.#records.put(entries.changes, true))
+      this.failedPartitions.push(...unpackEntries(entries).map(({ partition }) => partition));
+    const { failedOffsets } = this.#patches;
+    if (failedOffsets.length > 0)
+      this.failedPartitions.push(...new Set(failedOffsets.splice(0).map((offset) => partitionAt(entries, offset))));
+  }
+
+  withoutPatches(changes: ChangeRange): ChangeRange {
+    return rangeOf(this.#records.withoutPatches(changesIn(changes)));
+  }
+
+  eachKey(lists: readonly EncodedKeys[]): EncodedKeys[] {
+    return keysIn(lists).map((key) => keyList([key]));
+  }
+
+  keysOf(lists: readonly EncodedKeys[]): EncodedKeys {
+    return keyList(keysIn(lists));
+  }
+
+  keySet(): KeySet {
+    return new EngineKeySet(this.#parts.engine.parts.manifest.contents);
+  }
+
+  pageOfKeys(partition: number, keys: EncodedKeys): KeyPage | undefined {
+    const partitions = this.#partitions();
+    return this.#records.pageOfKeys(partition, keys, (start) => partitions.ofKey(keys, start) === partition);
+  }
+
+  valuesOf(partition: number, keys: readonly EncodedKeys[]): Changes | undefined {
+    const partitions = this.#partitions();
+    const own = keysIn(keys).filter((key) => partitions.ofKey(key, 0) === partition);
+    return this.#records.valuesOf(partition, own);
+  }
+
+  page(partition: number, from: Uint8Array | undefined, within?: readonly PartitionKeyRange[]): RecordPage | undefined {
+    const partitions = this.#partitions();
+    // `within` may predate a change of a database's layout. The follower deletes every record that a page's ranges
+    // cover and the page lacks, so the page must not cover a database that has left this partition.
+    const ranges = within?.filter((range) => partitions.spans(partition, bucketAt(range.from, 0)));
+    return this.#records.page(partition, ranges ?? partitions.rangesOf(partition), from);
+  }
+
+  /** Whether this node has stored replication state for the partition, even if its replica is incomplete. */
+  holds(partition: number): boolean {
+    return this.#state.holds(partition);
+  }
+
+  /** Whether the partition was dropped and its records are still being deleted. */
+  isDropping(partition: number): boolean {
+    return this.#dropped.has(partition);
+  }
+
+  drop(partition: number): void {
+    this.#state.drop(partition);
+    this.#dropped.add(partition, this.#partitions().rangesOf(partition));
+  }
+
+  markPartition(partition: number, mark: PersistedPartitionState): void {
+    this.#state.markPartition(partition, mark);
+    this.#bookmarks.onMark(partition, mark.copy.state, mark.copy.stream);
+  }
+
+  markStream(mark: PersistedStreamState): void {
+    this.#state.markStream(mark);
+  }
+
+  keepHint(hint: Hint): void {
+    this.#hints.keep(hint);
+  }
+
+  forgetHint(name: RequestId): void {
+    this.#hints.forget(name);
+  }
+
+  hasPages(partition: number): boolean {
+    const partitions = this.#partitions();
+    const isUsed = (bucket: number): boolean => isPageBucket(bucket) && this.#parts.engine.valueCount(bucket) > 0;
+    return partitions.buckets.some((bucket) => isUsed(bucket) && partitions.spans(partition, bucket));
+  }
+
+  gather(source: MergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
+    this.#state.beforeLocalWrite();
+    return this.#merger.gather(source, page, (changes) => this.onMerged(changed(changes)));
+  }
+
+  merge(_partition: number, changes: Changes, number = 0, horizon = 0): Changes | 'had' | 'loading' {
+    this.#state.beforeLocalWrite();
+    const merged = this.#records.merge(changes, this.#parts.recordStore, horizon);
+    if (typeof merged !== 'string') this.onMerged(number);
+    return merged;
+  }
+
+  /**
+   * Discards what this object has cached about the commit log: the recently changed keys that were read from it at
+   * startup, and the set of partitions whose replication positions it records.
+   */
+  #forgetLog(): void {
+    this.#tail = undefined;
+    this.#histories = undefined;
+    this.#bookmarks.reset();
+  }
+
+  #unchangedRangeKey(partition: number): EngineKey {
+    return this.#unchangedRanges.unchangedRangeKey(this.#partitions().nameOf(partition));
+  }
+
+  #unchangedRangeOf(partition: number): UnchangedLogRange | undefined {
+    const value = unlessDamaged(() => this.#unchangedRanges.get(this.#unchangedRangeKey(partition)));
+    return value && readUnchangedRange(value);
+  }
+
+  #tails(): UncommittedBatches {
+    return new UncommittedBatches(this.#partitions(), this.#state.tails());
+  }
+
+  #readTail(): UncommittedChanges {
+    // A bug that simulations can inject to test their checkers: it treats uncommitted changes as committed.
+    const isForgotten = this.#parts.ports.probe.planted('leader-tail-forgotten');
+    const tails = isForgotten ? new UncommittedBatches(this.#partitions(), new Map()) : this.#tails();
+    const omitsPages = this.#parts.ports.probe.planted('join-omits-tail-pages');
+    const withoutPages = (keys: EncodedKeys): EncodedKeys =>
+      keyList(keysIn([keys]).filter((key) => !isPageBucket(bucketAt(key, 0))));
+    return new UncommittedChanges(this.#archive, tails, (keys) =>
+      this.#records.valuesNow(omitsPages ? withoutPages(keys) : keys),
+    );
+  }
+
+  /**
+   * Returns the first commit log batch that must be kept. Called at each memtable flush. As a side effect, it prunes
+   * the archive that lists the keys of uncommitted changes from removed log segments.
+   */
+  #neededBatch(): number {
+    if (!this.#isAheadOfDisk) this.#lastNeededBatch = this.#state.neededBatch();
+    // Check `#isAheadOfDisk` again, because `neededBatch` writes replication state, and a full disk may have rolled
+    // that write back.
+    if (!this.#isAheadOfDisk && !this.#archive.isEmpty) this.#archive.prune(this.#tails());
+    return Math.max(this.#lastNeededBatch, this.#archive.endBatch);
+  }
+
+  /**
+   * Whether the replication state in memory describes changes that are not on disk. True from the rollback of a log
+   * batch until `refused` is called.
+   */
+  get #isAheadOfDisk(): boolean {
+    return this.#parts.engine.refusedBatches > this.#refusedBatches;
+  }
+
+  #dropAll(): void {
+    const partitions = this.#partitions();
+    for (const name of this.#state.dropped) {
+      const partition = partitions.numberOf(name);
+      if (partition !== undefined) this.#dropped.add(partition, partitions.rangesOf(partition));
+    }
+  }
+
+  #read(): [ReplicationState, HintRecords, UncommittedKeyArchive] {
+    const { engine, identity } = this.#parts;
+    const records = new ReplicationStateRecords(engine, this.#putter);
+    this.#refusedBatches = engine.refusedBatches;
+    const loaded = unlessDamaged(() => records.load());
+    const found = loaded ?? [];
+    this.isStateLost = loaded === undefined;
+    const marks = new ReplicationState({ engine, records, partitions: this.#partitions, node: identity.actor }, found);
+    return [
+      marks,
+      new HintRecords(records, this.#partitions, found),
+      new UncommittedKeyArchive(engine, records, found),
+    ];
+  }
+}

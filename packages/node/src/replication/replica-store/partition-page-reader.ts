@@ -1,0 +1,91 @@
+/**
+ * Reads one page of a partition: about 256 KiB of its current records, and the key ranges that the page covers.
+ *
+ * Each event-loop turn has a budget for blocking disk reads. Blocks that are not cached are read synchronously while
+ * that budget lasts. Once it is spent, the caller uses `load`, which reads the blocks into the cache from a snapshot.
+ * The page itself is always read from the current records.
+ */
+import type { RecordPage } from '@torc/cluster/replication/changes';
+import type { Engine } from '@torc/storage/engine';
+import { AT_END, NEEDS_DISK } from '@torc/storage/cursor';
+import type { KeyRange } from '@torc/storage/key';
+import { isBelow } from '../../store/ranges.ts';
+import { isAbsent } from '../../store/absent-record.ts';
+import { ChangeWriter } from './change-list.ts';
+import { RangeScan } from './record-scan.ts';
+
+export const PAGE_BYTES: number = 256 * 1024;
+/**
+ * Maximum key ranges per page. Each range costs the leader and the follower a seek in every sorted run of the LSM tree,
+ * and a page is processed without yielding to the event loop.
+ */
+const PAGE_RANGES = 256;
+const NO_END = new Uint8Array(0);
+
+export class PartitionPageReader {
+  readonly #engine: Engine;
+  readonly #ranges: readonly KeyRange[];
+  /**
+   * A page covers at most `PAGE_RANGES` key ranges. This is the start key of the first range beyond that limit, or
+   * `undefined` if all ranges fit.
+   */
+  readonly #rest: Uint8Array | undefined;
+
+  constructor(engine: Engine, ranges: readonly KeyRange[]) {
+    this.#engine = engine;
+    this.#ranges = ranges.slice(0, PAGE_RANGES);
+    this.#rest = ranges[PAGE_RANGES]?.from;
+  }
+
+  /** Reads the page. Throws `NEEDS_DISK_ERROR` when this event-loop turn's budget for blocking disk reads is spent. */
+  read(mayWait: boolean): RecordPage {
+    const scan = new RangeScan(this.#engine, this.#ranges, mayWait);
+    const [ranges, records] = [new ChangeWriter(), new ChangeWriter()];
+    let next: Uint8Array | undefined;
+    for (const range of this.#ranges) {
+      next = readRange(scan, range, records);
+      ranges.range(range.from, next ?? range.to ?? NO_END);
+      if (next !== undefined) break;
+    }
+    ranges.list(records.written);
+    return { changes: ranges.written, next: next ?? this.#rest };
+  }
+
+  async load(): Promise<void> {
+    const snapshot = this.#engine.snapshots.take();
+    try {
+      let sizeBytes = 0;
+      const cursor = snapshot.cursor();
+      for (const range of this.#ranges) {
+        let isFirst = true;
+        while (sizeBytes < PAGE_BYTES) {
+          const code = isFirst ? cursor.seek(range.from, 0, range.from.length) : cursor.next();
+          if (code === AT_END) break;
+          if (code === NEEDS_DISK) {
+            await this.#engine.provide(cursor);
+            continue;
+          }
+          if (!isBelow(cursor, range.to)) break;
+          isFirst = false;
+          sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
+        }
+      }
+    } finally {
+      snapshot.close();
+    }
+  }
+}
+
+/**
+ * Appends the records in `range` to the page in `records`. If the page fills up before the range ends, returns the
+ * first key of the next page.
+ */
+function readRange(scan: RangeScan, range: KeyRange, records: ChangeWriter): Uint8Array | undefined {
+  for (let more = scan.begin(range); more; more = scan.next()) {
+    const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = scan.cursor;
+    if (records.sizeBytes >= PAGE_BYTES) return keyBytes.slice(keyStart, keyEnd);
+    if (!isAbsent(recordBytes, recordStart))
+      records.record(keyBytes.subarray(keyStart, keyEnd), recordBytes.subarray(recordStart, recordEnd));
+  }
+  return undefined;
+}

@@ -1,0 +1,65 @@
+/** Synchronous scans of the current records, including those that are not durable yet. */
+import type { Engine } from '@torc/storage/engine';
+import { AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import type { KeyRange } from '@torc/storage/key';
+import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
+import { currentCursor } from '@torc/storage/read/snapshot';
+import { enclosingRangeOf, isBelow } from '../../store/ranges.ts';
+
+/**
+ * Scans several ascending ranges with one cursor, because creating a cursor is expensive. Do not write to the engine
+ * while it is in use.
+ */
+export class RangeScan {
+  readonly cursor: Cursor;
+  readonly #engine: Engine;
+  readonly #mayWait: boolean;
+  #range: KeyRange | undefined;
+  #code: CursorCode | undefined;
+
+  /**
+   * If `mayWait` is true, the scan blocks on the disk as often as necessary. Otherwise its methods throw
+   * `NEEDS_DISK_ERROR` once this event-loop turn's budget for blocking disk reads is spent.
+   */
+  constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
+    this.cursor = currentCursor(engine.parts, enclosingRangeOf(ranges));
+    this.#engine = engine;
+    this.#mayWait = mayWait;
+  }
+
+  /** Moves to the first record of the next range, tombstones included. Returns whether there is one. */
+  begin(range: KeyRange): boolean {
+    const { from } = range;
+    this.#range = range;
+    // Seek only if necessary: the previous range often leaves the cursor in this range, or beyond it.
+    if (this.#code === undefined || (this.#code === AT_ENTRY && isBelow(this.cursor, from))) {
+      do this.#code = this.cursor.seek(from, 0, from.length);
+      while (this.#provided());
+    }
+    return this.#isInRange();
+  }
+
+  next(): boolean {
+    do this.#code = this.cursor.next();
+    while (this.#provided());
+    return this.#isInRange();
+  }
+
+  #provided(): boolean {
+    if (this.#code !== NEEDS_DISK) return false;
+    const { blocks } = this.#engine.parts;
+    if (!this.#mayWait && !blocks.mayBlock) throw NEEDS_DISK_ERROR;
+    this.cursor.provide(blocks.loadOwned(this.cursor.wants as BlockRequest));
+    return true;
+  }
+
+  #isInRange(): boolean {
+    return this.#code === AT_ENTRY && isBelow(this.cursor, this.#range?.to);
+  }
+}
+
+/** Visits every record in the ranges, blocking on the disk if necessary. */
+export function forEachRecordSync(engine: Engine, ranges: readonly KeyRange[], visit: (at: Cursor) => void): void {
+  const scan = new RangeScan(engine, ranges, true);
+  for (const range of ranges) for (let more = scan.begin(range); more; more = scan.next()) visit(scan.cursor);
+}

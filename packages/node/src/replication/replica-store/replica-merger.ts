@@ -1,0 +1,85 @@
+/** Merges the records of other replicas into the leader's, page by page (`restored-replica-merger.ts`). */
+import { DamageError, Refusal } from '@torc/base/errors';
+import { decodeRecord } from '@torc/base/record/codec';
+import { winnerType } from '@torc/base/record/encoded-record';
+import { STRING } from '@torc/base/record/value-type';
+import { type Changes, changesIn, type MergeSource, type RecordPage } from '@torc/cluster/replication/changes';
+import { EngineKey, isPageBucket } from '@torc/storage/key';
+import type { NodeParts } from '../../node-parts.ts';
+import type { RecordOverwriter } from '../../store/record-overwriter.ts';
+import { ChangeReader } from './change-list.ts';
+import { CollectionMerge } from './collection-merge.ts';
+import type { PartitionRecords } from './partition-records.ts';
+
+export class ReplicaMerger {
+  readonly #node: NodeParts;
+  readonly #putter: RecordOverwriter;
+  readonly #records: PartitionRecords;
+  readonly #merges = new Map<MergeSource, CollectionMerge>();
+
+  constructor(node: NodeParts, putter: RecordOverwriter, records: PartitionRecords) {
+    this.#node = node;
+    this.#putter = putter;
+    this.#records = records;
+  }
+
+  /**
+   * Merges a page, blocking on the disk, and passes each resulting change to `changed`. Returns false if it stopped
+   * part-way. The same page may then be merged again.
+   */
+  gather(source: MergeSource, { changes, next }: RecordPage, changed: (changes: Changes) => void): boolean {
+    const merge = this.#merges.get(source) ?? new CollectionMerge(this.#node, this.#putter, source.isAncestor);
+    this.#merges.set(source, merge);
+    for (const reader = new ChangeReader(changes); reader.next(); ) {
+      if (reader.isRange || reader.isAbsent) continue;
+      if (!this.#write(() => this.#take(merge, reader), changed)) return false;
+    }
+    if (next !== undefined) return true;
+    for (const [key, record] of merge.heads()) {
+      if (!this.#write(() => this.#records.mergeRecord(key, record, this.#node.recordStore), changed)) return false;
+    }
+    this.#end(source, merge);
+    return true;
+  }
+
+  /** Forgets the merges that will not be finished. Call it regularly. */
+  prune(): void {
+    for (const [source, merge] of this.#merges) if (!source.isWanted()) this.#end(source, merge);
+  }
+
+  #take(merge: CollectionMerge, { bytes, keyStart, keyEnd, end }: ChangeReader): void {
+    const { recordStore } = this.#node;
+    const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
+    if (isPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
+    if (winnerType(bytes, keyEnd) === STRING) return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
+    const record = merge.takeHead(key, decodeRecord(bytes, keyEnd, end));
+    if (record !== undefined) this.#records.mergeRecord(key, record, recordStore);
+  }
+
+  /** Runs `work`, and reports what it wrote. Returns false if there was no room, or a block is damaged. */
+  #write(work: () => void, changed: (changes: Changes) => void): boolean {
+    const { engine, recordStore } = this.#node;
+    recordStore.running.begin(0);
+    try {
+      engine.withLoaded(work);
+      return true;
+    } catch (error) {
+      if (error instanceof Refusal || error instanceof DamageError) return false;
+      throw error;
+    } finally {
+      const written = recordStore.running.end();
+      if (written !== undefined) changed(changesIn(written));
+    }
+  }
+
+  /** Hands the copied pages to the collector, which frees them unless their head has won. */
+  #end(source: MergeSource, { building }: CollectionMerge): void {
+    this.#merges.delete(source);
+    const others = [...this.#merges.values()];
+    for (const [stamp, { db, id }] of building) {
+      if (others.some((other) => other.building.has(stamp))) continue;
+      this.#node.holds.building.delete(stamp);
+      this.#node.recordStore.garbage.add(db, id);
+    }
+  }
+}

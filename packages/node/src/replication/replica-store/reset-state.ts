@@ -1,0 +1,37 @@
+/**
+ * Resets the persisted replication state of a directory that was restored from a backup, before the replication
+ * protocol reads it.
+ */
+import { DiskError } from '@torc/base/errors';
+import { compareStreams } from '@torc/cluster/replication/persisted-state';
+import { stateAfterRestore } from '@torc/cluster/replication/restored-state';
+import type { Engine } from '@torc/storage/engine';
+import { RecordOverwriter } from '../../store/record-overwriter.ts';
+import { readPartition, readStream, writePartition } from './state-codec.ts';
+import { ReplicationStateRecords, commitOpenBatch, unlessDamaged } from './state-records.ts';
+
+/**
+ * Resets the persisted replication state, but keeps hints. It is durable on return, and safe to repeat. Throws a
+ * `DiskError` if the disk is full.
+ */
+export function resetReplicationState(engine: Engine): void {
+  const records = new ReplicationStateRecords(engine, new RecordOverwriter(engine));
+  // Damaged replication state needs no reset: the node ignores all of it and is rebuilt
+  // (`EngineReplicaStore.isStateLost`).
+  const found = unlessDamaged(() => records.load()) ?? [];
+  const streams = found.filter(({ kind }) => kind === 'stream');
+  const streamMarks = streams.map(({ value }) => readStream(value).mark);
+  for (const { kind, key, value } of found) {
+    // Skip records that do not describe a partition, and the empty records of dropped partitions.
+    if (typeof kind !== 'object' || value.length === 0) continue;
+    const { mark, stream: id, sinceBatch } = readPartition(value);
+    const stream = id && streamMarks.find(({ from, name }) => from === id.from && compareStreams(name, id.name) === 0);
+    const restored = stateAfterRestore({ ...mark, copy: { ...mark.copy, stream } });
+    records.put(key, (writer) => writePartition(writer, { mark: restored, stream: undefined, sinceBatch }));
+  }
+  // Remove the saved state of all replication streams. The leaders were restored from backups too, so they may reuse
+  // old stream ids for new streams.
+  for (const { key } of streams) records.remove(key, 'stream');
+  if (!commitOpenBatch(engine))
+    throw new DiskError('full', '', 'cannot complete the restore because the disk is full: free some disk space');
+}

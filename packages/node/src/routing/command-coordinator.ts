@@ -1,0 +1,579 @@
+/**
+ * Tracks the commands that this node coordinates. Each is sent to its partition's leader, and retried on the next
+ * leader after a failover. If its consistency level allows, a command can instead be served without a leader. A write
+ * is then stored as a *hint*, which is delivered to the leader later.
+ *
+ * 1. A partition's commands are sent in arrival order. A command is sent only after the hints that this node held when
+ *    the command arrived.
+ * 2. If a leader may have run a command, its retries keep the request id and the timestamp of the first attempt. This
+ *    ensures that no leader runs the command a second time.
+ * 3. A write is stored as a hint only when no leader can start an earlier attempt of it any more. An attempt that
+ *    started after the client got its reply would overwrite later writes.
+ * 4. Every command completes by its deadline. On a timeout, a write that a leader may have received has an unknown
+ *    outcome, and any other command is rejected.
+ * 5. A leader that has announced a long turn is not silent, so its commands are not sent elsewhere meanwhile.
+ * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
+ *    the first of its chain, and is renewed when the command before it succeeds.
+ */
+import { type BusyNodes, busyMsFor, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
+import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { RequestId } from '@torc/cluster/replication/messages';
+import type { LeaderlessCommand } from '../hints/leaderless-command.ts';
+import {
+  isReplicaCountQuery,
+  type RoutedRequest,
+  type RequestOutcome,
+  unknownOutcome,
+  type LeaderlessProgress,
+} from '../request.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import { rejected } from '../outcome.ts';
+import type { OutcomeLabel, RequestCounts } from './request-counts.ts';
+import { EarliestDeadline } from '../time/earliest-deadline.ts';
+import type { ForwardedResult } from './command-codec.ts';
+import { RequestBatch, keepsOrderWithoutLeader, laterWriteStamp, link, unlink } from './request-chain.ts';
+import { LEADER_WAIT_MS, type Routes } from './routes.ts';
+import { SerialMap } from './serial-map.ts';
+import { LeaderTimeout } from './leader-timeout.ts';
+
+/**
+ * Maximum number of redirects that a command follows immediately. After that it waits for the next timer tick, because
+ * two nodes may be redirecting to each other.
+ */
+const MAX_HOPS = 3;
+
+/**
+ * A command that is delayed by a long script has this much time left after each report from its leader. That is enough
+ * for a failover.
+ */
+const EXTENSION_MS = 3000;
+
+/** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */
+const RECENTLY_BUSY_MS = 1000;
+
+const TOO_LARGE: RequestOutcome = rejected(
+  'batch-too-large',
+  `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
+);
+const TIMED_OUT = unknownOutcome('no answer came before the deadline');
+const NO_MAJORITY = "no majority of the key's replicas can be reached";
+export const PARTITIONS_SPLIT_MESSAGE = 'partitions were split while the command was waiting';
+const LEADER_CHANGED = 'the leader changed while the command was in progress';
+const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
+
+export interface CommandCoordinatorParts extends Dependencies<'clock' | 'deadlines'> {
+  readonly counts: RequestCounts;
+  readonly routes: Pick<
+    Routes,
+    'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf' | 'replicasOf'
+  >;
+  readonly busy: Pick<BusyNodes, 'isBusy' | 'untilMs'>;
+  readonly node: number;
+  readonly bootId: number;
+  /** Returns a hybrid logical clock timestamp above all those known to this node. */
+  stamp(): number;
+  hints(): Pick<HintedHandoff, 'serial' | 'areDelivered'>;
+  /** The time that would be recorded as a command's send time if the command were forwarded to `node` now. */
+  sendTimeMs(node: number): number;
+  /**
+   * Sends a command to a node, which may be this one, and sets its `place`. Its result is passed to
+   * `CommandCoordinator.onResult`.
+   */
+  send(node: number, request: RoutedRequest, nowMs: number): void;
+  /** The distance from the command at `place` to the next one for the node, or 0 if they cannot share a message. */
+  gapAfter(node: number, place: number): number;
+  /** Whether the node is known to have the feature `pipelines`. */
+  keepsOrder(node: number): boolean;
+  /** Whether no member is known to lack that feature. */
+  allKeepOrder(): boolean;
+  /** Schedules a call of `endTurn`. */
+  wake(): void;
+  /**
+   * Prepares to serve a command without the leader. Returns `'never'` if only a leader can run the command, and
+   * `'later'` if this node's store of hinted writes is unavailable at the moment.
+   */
+  prepareLeaderless(
+    request: RoutedRequest,
+    onEnd: (outcome: RequestOutcome) => void,
+  ): LeaderlessCommand | 'never' | 'later';
+  /** Reports that the partition's leader has been unresponsive for too long. */
+  suspect(partition: number): void;
+}
+
+export class CommandCoordinator {
+  readonly #parts: CommandCoordinatorParts;
+  /** Requests in progress by sequence number, oldest first. */
+  readonly #open = new SerialMap<RoutedRequest>();
+  /** The requests that are waiting for a leader, by partition, in order. */
+  readonly held: Map<number, RoutedRequest[]> = new Map();
+  readonly #leaderless = new Set<LeaderlessProgress>();
+  readonly #leaderTimeout = new LeaderTimeout();
+  readonly #expiry: EarliestDeadline;
+  /**
+   * The partitions whose commands are waiting until this node's earlier hinted writes have been delivered to the
+   * leader.
+   */
+  readonly #behindHints = new Set<number>();
+  /** The requests that have become the first of their chains in this event-loop turn, and have yet to start. */
+  readonly #due: RoutedRequest[] = [];
+  #count = 0;
+
+  constructor(parts: CommandCoordinatorParts) {
+    this.#parts = parts;
+    this.#expiry = new EarliestDeadline(parts.deadlines, () => this.#expire());
+  }
+
+  get open(): number {
+    return this.#open.size;
+  }
+
+  /** Whether the partition has commands waiting for a leader. New commands must queue behind them. */
+  holds(partition: number): boolean {
+    return this.held.size > 0 && this.held.has(partition);
+  }
+
+  /** Whether a command is in progress in any of the selected partitions. `WAIT` does not count. */
+  hasOpen(isSelected: (partition: number) => boolean): boolean {
+    let isFound = false;
+    this.#open.forEach((request) => (isFound ||= isSelected(request.partition) && !isReplicaCountQuery(request)));
+    return isFound;
+  }
+
+  nextId(): RequestId {
+    this.#count += 1;
+    return { node: this.#parts.node, boot: this.#parts.bootId, count: this.#count };
+  }
+
+  run(request: RoutedRequest, partition: number): void {
+    if (request.body.length > REPLICATION_LIMITS.changesBytes) return this.#report(request, TOO_LARGE);
+    const demand = this.#parts.routes.demandOf(partition, request.level);
+    if ('impossible' in demand) return this.#report(request, rejected('level-impossible', demand.impossible));
+    this.#count += 1;
+    request.count = this.#count;
+    request.partition = partition;
+    request.demand = demand;
+    request.mayRunLeaderless = demand.leaderless !== undefined && request.body.length > 0;
+    request.afterHint = this.#parts.hints().serial;
+    request.receivedMs = this.#leaderTimeout.awakeMs;
+    request.sentMs = request.receivedMs;
+    this.#open.add(request.count, request);
+    this.#expiry.expireBy(request.deadlineMs);
+    if (request.previous === undefined) return this.#start(request);
+    link(request, request.previous);
+    this.#startWithPrevious(request);
+  }
+
+  /** See `RouterApi.mayFollow`. */
+  mayFollow(request: RoutedRequest): boolean {
+    if (request.isFinished || request.next !== undefined || !this.#parts.allKeepOrder()) return false;
+    return request.attempt === 0 || this.#gapAfter(request) > 0;
+  }
+
+  /**
+   * The timestamp of the oldest write that was sent to a leader and is still unanswered. If the leader fails, that
+   * write may be stored as a hint with the same timestamp.
+   */
+  get oldestSent(): number {
+    let oldest = Number.POSITIVE_INFINITY;
+    this.#open.forEach(({ firstSentStamp }) => {
+      if (firstSentStamp > 0) oldest = Math.min(oldest, firstSentStamp);
+    });
+    return oldest;
+  }
+
+  /** Records that a message has arrived from a node. */
+  onMessage(node: number): void {
+    this.#leaderTimeout.onMessage(node);
+  }
+
+  /** Handles the result of a command from the node that it was sent to. */
+  onResult(node: number, { attempt, count, kind, reply, leader }: ForwardedResult): void {
+    const request = this.#open.get(count);
+    if (kind === 'fetched') return request?.leaderless?.fetched(node, reply.length === 0 ? undefined : reply.view());
+    if (request?.at !== node || request.attempt !== attempt) return;
+    const { demand, partition } = request;
+    switch (kind) {
+      case 'answered':
+        if (!isReplicaCountQuery(request)) this.#leaderTimeout.answered(request.sentMs);
+        return this.#endInOrder(request, { outcome: 'answered', reply, disks: demand.disks });
+      case 'done':
+        return this.#endInOrder(request, { outcome: 'done', disks: demand.disks });
+      case 'unknown':
+        return this.#endInOrder(request, lostInFailover(request));
+      case 'left':
+        return this.#holdForRetry(request);
+      case 'behind':
+        this.#hold(request);
+        if (request.previous === undefined) this.retryHeld(partition);
+        return;
+      case 'running':
+        return this.#onStillRunning(request);
+      case 'short':
+        return this.#onTooFewReplicas(request);
+      case 'elsewhere':
+        this.#parts.routes.heard(partition, leader, node);
+        this.#hold(request);
+        if (leader !== 0 && attempt <= MAX_HOPS) this.retryHeld(partition);
+    }
+  }
+
+  /** Requeues commands that did not fit the connection's send queue. */
+  unsent(node: number, counts: readonly number[]): void {
+    for (const count of counts) {
+      const request = this.#open.get(count);
+      if (request?.at === node) this.#hold(request);
+      else request?.leaderless?.lost(node);
+    }
+  }
+
+  /** Requeues the commands that were sent to a node whose connection was lost. */
+  lost(node: number): void {
+    this.#open.forEach((request) => {
+      if (request.at === node) this.#abandonAttempt(request);
+    });
+    for (const leaderless of this.#leaderless) leaderless.lost(node);
+  }
+
+  /** Retries the commands that are waiting for the partition's leader, because one may be available again. */
+  retryHeld(partition: number): void {
+    this.#filterHeld(partition, (request, isFirst) => isFirst && this.#sendToLeader(request));
+  }
+
+  onSplit(partitionOf: (rangeId: number) => number | undefined): void {
+    const held = [...this.held.values()].flat();
+    this.held.clear();
+    this.#behindHints.clear();
+    this.#open.forEach((request) => {
+      const partition = partitionOf(request.rangeId);
+      if (partition !== undefined) request.partition = partition;
+      else
+        this.#end(
+          request,
+          request.mayHaveWritten
+            ? unknownOutcome(PARTITIONS_SPLIT_MESSAGE)
+            : unavailable(request, PARTITIONS_SPLIT_MESSAGE),
+        );
+    });
+    for (const request of held) if (!request.isFinished) this.#hold(request);
+  }
+
+  tick(nowMs: number): void {
+    const { busy, node, routes } = this.#parts;
+    this.#leaderTimeout.tick(nowMs);
+    if (this.#open.size === 0 && this.held.size === 0) return;
+    const silent = new Set<number>();
+    this.#open.forEach((request) => {
+      const { at, partition, sentMs, leaderless } = request;
+      if (leaderless !== undefined || (at === undefined && request.previous !== undefined)) return;
+      if (at !== undefined && at !== node && busy.isBusy(at, nowMs)) this.#leaderTimeout.onMessage(at);
+      // A `WAIT` request may be delayed by a slow follower, so its delay does not show that the leader is unresponsive.
+      const awaitsFollower = at !== undefined && isReplicaCountQuery(request);
+      const isSilent = !awaitsFollower && this.#leaderTimeout.isSilent(at, sentMs);
+      if (isSilent) silent.add(partition);
+      if (at === node && !routes.hasMajority(partition)) this.#abandonAttempt(request);
+      if (at === undefined || at === node) return;
+      const isReplaced = isSilent && (routes.leaderOf(partition) ?? at) !== at;
+      if (isReplaced || !routes.isReachable(at)) this.#abandonAttempt(request);
+    });
+    // Iterate over a copy, because commands that cannot proceed are added to `held` again.
+    const partitions = [...this.held.keys()];
+    for (const partition of partitions) {
+      this.#filterHeld(
+        partition,
+        (request, isFirst) => this.#handleWithoutLeader(request) || (isFirst && this.#sendToLeader(request)),
+      );
+    }
+    for (const partition of silent) this.#parts.suspect(partition);
+  }
+
+  /** Advances the commands that were waiting for earlier ones, for hints, or for records to be fetched. */
+  endTurn(nowMs: number): void {
+    for (const leaderless of this.#leaderless) leaderless.advance(nowMs);
+    if (this.#due.length > 0) {
+      // A request that ends at once adds its successor to the list.
+      for (const request of this.#due) if (!request.isFinished) this.#start(request);
+      this.#due.length = 0;
+    }
+    if (this.#behindHints.size === 0) return;
+    const partitions = [...this.#behindHints];
+    this.#behindHints.clear();
+    for (const partition of partitions) this.retryHeld(partition);
+  }
+
+  /**
+   * Calls `tryRelease` for each command that is waiting for the partition's leader, in order, and removes the command from
+   * the queue if the result is true. `isFirst` is true if no earlier command remains in the queue.
+   */
+  #filterHeld(partition: number, tryRelease: (request: RoutedRequest, isFirst: boolean) => boolean): void {
+    const held = this.held.get(partition) ?? [];
+    this.held.delete(partition);
+    for (const request of held)
+      if (!request.isFinished && !tryRelease(request, !this.holds(partition))) this.#hold(request);
+  }
+
+  /** Starts a request that follows no other. */
+  #start(request: RoutedRequest): void {
+    if (request.demand.leaderless?.isFallback === false && this.#runLeaderless(request)) return;
+    if (!this.holds(request.partition) && this.#sendToLeader(request)) return;
+    if (!this.#handleWithoutLeader(request)) this.#hold(request);
+  }
+
+  /** Starts as many of the requests behind one that has just started as can go with it. */
+  #startSuccessors({ next }: RoutedRequest): void {
+    for (let later = next; later !== undefined && this.#startWithPrevious(later); ) later = later.next;
+  }
+
+  /** Starts a request in the same way as its predecessor. Returns false if it must wait until that one has ended. */
+  #startWithPrevious(request: RoutedRequest): boolean {
+    const { previous } = request;
+    if (previous === undefined || request.at !== undefined || request.leaderless !== undefined) return false;
+    if (previous.leaderless !== undefined) return this.#mayStopWaiting(request) && this.#beginLeaderless(request);
+    const gap = previous.partition === request.partition ? this.#gapAfter(previous) : 0;
+    if (gap === 0 || previous.at !== this.#destinationOf(request)) return false;
+    const batch = (previous.batch ??= new RequestBatch(previous));
+    if (!batch.hasRoomFor(request)) return false;
+    // The hint of a write that may have run has the timestamp of its sending, and could lose to the earlier write.
+    if (request.writes && batch.writes(request.keys)) request.mayRunLeaderless = false;
+    batch.add(request);
+    request.batch = batch;
+    request.deadlineMs = Math.max(request.deadlineMs, previous.deadlineMs);
+    this.#send(request, previous.at as number, gap);
+    return true;
+  }
+
+  /** The `gap` of a command that follows this request now, or 0 if they cannot be sent together. */
+  #gapAfter({ at, isFinished, place }: RoutedRequest): number {
+    const parts = this.#parts;
+    return at === undefined || isFinished || !parts.keepsOrder(at) || !parts.allKeepOrder()
+      ? 0
+      : parts.gapAfter(at, place);
+  }
+
+  /** Sends a request to the leader. Returns false if it must keep waiting, as when no leader is known or reachable. */
+  #sendToLeader(request: RoutedRequest): boolean {
+    const to = this.#destinationOf(request);
+    if (to === undefined) return false;
+    if (request.isRetry && !this.#parts.keepsOrder(to) && laterWriteStamp(request) > 0) {
+      // A leader of an earlier release could run the command again, after the later write.
+      this.#end(request, lostInFailover(request));
+      return true;
+    }
+    request.batch = undefined;
+    this.#send(request, to, 0);
+    if (request.next !== undefined) this.#startSuccessors(request);
+    return true;
+  }
+
+  /** The node to which the request may be sent now, if any. */
+  #destinationOf(request: RoutedRequest): number | undefined {
+    const { partition } = request;
+    // A request whose consistency level is local to this data centre is not sent to the leader. The majority that
+    // commits the leader's writes may include no replica in this data centre. Instead, the request waits until this
+    // node can serve it directly from the replicas.
+    if (request.mayRunLeaderless && request.demand.leaderless?.isSloppy === false) return undefined;
+    const to = this.#parts.routes.to(partition);
+    if (to === undefined || this.#parts.hints().areDelivered(partition, request.afterHint)) return to;
+    this.#behindHints.add(partition);
+    return undefined;
+  }
+
+  #send(request: RoutedRequest, to: number, gap: number): void {
+    const { counts, node } = this.#parts;
+    const { body, writes } = request;
+    const nowMs = this.#parts.sendTimeMs(to);
+    const maxMs =
+      writes && request.mayRunLeaderless ? LEADER_WAIT_MS + busyMsFor(body.length) : Number.POSITIVE_INFINITY;
+    const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, maxMs)));
+    if (request.attempt === 0 && body.length > 0)
+      counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
+    if (writes && !request.isRetry) request.firstSentStamp = this.#parts.stamp();
+    else if (!writes && request.isRetry) request.firstSentStamp = laterWriteStamp(request);
+    request.at = to;
+    request.gap = gap;
+    request.attempt += 1;
+    request.sentMs = this.#leaderTimeout.awakeMs;
+    request.beginByMs = nowMs + withinMs;
+    request.withinMs = withinMs;
+    this.#parts.send(to, request, nowMs);
+  }
+
+  /** Serves or rejects a command for which no leader is available. Returns false if it should keep waiting. */
+  #handleWithoutLeader(request: RoutedRequest): boolean {
+    if (this.#mayStopWaiting(request) && this.#runLeaderless(request)) return true;
+    if (!this.#isCutOff(request.partition) || request.mayRunLeaderless || request.mayHaveWritten) return false;
+    this.#end(request, unavailable(request, NO_MAJORITY));
+    return true;
+  }
+
+  #mayStopWaiting({ demand, partition, receivedMs, inFlightUntilMs }: RoutedRequest): boolean {
+    const hasWaited = this.#leaderTimeout.awakeMs - receivedMs >= LEADER_WAIT_MS;
+    const isTime = hasWaited || demand.leaderless?.isFallback === false || this.#isCutOff(partition);
+    return isTime && this.#parts.clock.monotonicMs() >= inFlightUntilMs;
+  }
+
+  #isCutOff(partition: number): boolean {
+    const { routes } = this.#parts;
+    return !routes.hasMajority(partition, LEADER_WAIT_MS) && routes.to(partition) === undefined;
+  }
+
+  /** Starts to serve a request without the leader, and its successors too. Returns false if that is not possible. */
+  #runLeaderless(request: RoutedRequest): boolean {
+    if (!this.#beginLeaderless(request)) return false;
+    this.#startSuccessors(request);
+    return true;
+  }
+
+  #beginLeaderless(request: RoutedRequest): boolean {
+    if (request.mayRunLeaderless && !keepsOrderWithoutLeader(request)) return false;
+    const leaderless = request.mayRunLeaderless
+      ? this.#parts.prepareLeaderless(request, (outcome) => this.#end(request, outcome))
+      : 'never';
+    if (leaderless === 'never') request.mayRunLeaderless = false;
+    if (typeof leaderless === 'string') return false;
+    this.#parts.counts.routed(request.writes ? 'write' : 'read', 'here');
+    request.leaderless = leaderless;
+    this.#leaderless.add(leaderless);
+    leaderless.begin();
+    return true;
+  }
+
+  #onStillRunning(request: RoutedRequest): void {
+    request.sentMs = this.#leaderTimeout.awakeMs;
+    request.deadlineMs = Math.max(request.deadlineMs, this.#parts.clock.monotonicMs() + EXTENSION_MS);
+  }
+
+  /**
+   * Handles a request that the leader did not run, because too few followers are caught up for its consistency level.
+   * If enough followers are reachable, the request is queued again, since they will catch up quickly. It is also queued
+   * again if an earlier attempt may have run. Otherwise it is rejected.
+   */
+  #onTooFewReplicas(request: RoutedRequest): void {
+    const { routes } = this.#parts;
+    const { demand, level } = request;
+    const isNear = (node: number): boolean => routes.isReachable(node);
+    const mayCatchUp = demand.beyond.every(({ nodes, count }) => nodes.filter(isNear).length >= count);
+    if (mayCatchUp || request.isRetry) return this.#hold(request);
+    const text = `level ${level} requires ${demand.disks} replicas, but fewer can be reached; nothing was written`;
+    this.#end(request, rejected('unavailable', text));
+  }
+
+  /** Makes a request wait whose last attempt has not run. The requests that were sent behind it have not run either. */
+  #hold(request: RoutedRequest): void {
+    for (let sent: RoutedRequest | undefined = request; sent?.at !== undefined; sent = sent.next) {
+      sent.at = undefined;
+      sent.earlyOutcome = undefined;
+    }
+    if (request.previous !== undefined) return;
+    const { partition } = request;
+    const held = this.held.get(partition) ?? [];
+    this.held.set(partition, held);
+    let at = held.length;
+    while (at > 0 && (held[at - 1] as RoutedRequest).count > request.count) at -= 1;
+    held.splice(at, 0, request);
+  }
+
+  /**
+   * Stops waiting for the node to which the request was sent, and queues the request again. The request is flagged as a
+   * retry, because that node may already have run it.
+   */
+  #abandonAttempt(request: RoutedRequest): void {
+    if (request.writes) request.inFlightUntilMs = request.beginByMs;
+    this.#holdForRetry(request);
+  }
+
+  /** Makes a request wait whose last attempt may have run, and with it those that were sent behind it. */
+  #holdForRetry(request: RoutedRequest): void {
+    request.isRetry = true;
+    for (let later = request.next; later?.at !== undefined; later = later.next) {
+      later.isRetry = true;
+      if (later.writes) later.inFlightUntilMs = later.beginByMs;
+    }
+    this.#hold(request);
+  }
+
+  #endInOrder(request: RoutedRequest, outcome: RequestOutcome): void {
+    if (request.previous === undefined) this.#end(request, outcome);
+    else request.earlyOutcome = outcome;
+  }
+
+  /** Ends a request, and the following ones whose results have waited for it. */
+  #end(request: RoutedRequest, outcome: RequestOutcome): void {
+    let first = this.#endOne(request, outcome);
+    while (first?.earlyOutcome !== undefined) first = this.#endOne(first, first.earlyOutcome);
+    if (first === undefined) return;
+    this.#expiry.expireBy(first.deadlineMs);
+    if (first.at !== undefined || first.leaderless !== undefined) return;
+    first.sentMs = this.#leaderTimeout.awakeMs;
+    this.#due.push(first);
+    this.#parts.wake();
+  }
+
+  /** Returns the request that has become the first of its chain, if any. */
+  #endOne(request: RoutedRequest, outcome: RequestOutcome): RoutedRequest | undefined {
+    request.isFinished = true;
+    this.#open.take(request.count);
+    if (request.leaderless !== undefined) {
+      request.leaderless.close();
+      this.#leaderless.delete(request.leaderless);
+    }
+    this.#report(request, outcome);
+    const { previous, next } = request;
+    if (previous === undefined && next === undefined) return undefined;
+    unlink(request);
+    if (next !== undefined) this.#updateSuccessor(request, next, outcome);
+    return previous === undefined ? next : undefined;
+  }
+
+  /** Updates the successor of a request that has ended, as if it had only now arrived. */
+  #updateSuccessor(ended: RoutedRequest, next: RoutedRequest, { outcome }: RequestOutcome): void {
+    const afterHint = ended.leaderless === undefined ? ended.afterHint : this.#parts.hints().serial;
+    next.afterHint = Math.max(next.afterHint, afterHint);
+    const hasSucceeded = outcome === 'answered' || outcome === 'done';
+    // After a failure, the successor gets more time only if it may still be served without a leader.
+    if (next.earlyOutcome !== undefined || !(hasSucceeded || next.mayRunLeaderless)) return;
+    next.deadlineMs = Math.max(next.deadlineMs, this.#parts.clock.monotonicMs() + next.timeoutMs);
+    if (hasSucceeded && ended.leaderless === undefined) next.receivedMs = this.#leaderTimeout.awakeMs;
+  }
+
+  #report(request: RoutedRequest, outcome: RequestOutcome): void {
+    const { body, writes } = request;
+    if (body.length > 0) this.#parts.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
+    request.onEnd(outcome);
+  }
+
+  #expire(): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    this.#open.forEach((request) => {
+      if (request.previous !== undefined) return;
+      if (request.deadlineMs <= nowMs) this.#extendIfBusy(request, nowMs);
+      if (request.deadlineMs > nowMs) this.#expiry.expireBy(request.deadlineMs);
+      else this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
+    });
+  }
+
+  /** Extends the deadline of a request that may have lost its time to a long turn of this node or of a replica. */
+  #extendIfBusy(request: RoutedRequest, nowMs: number): void {
+    const { busy, node, routes } = this.#parts;
+    if (request.hasBusyExtension || isReplicaCountQuery(request)) return;
+    const involved = [node, ...routes.replicasOf(request.partition)];
+    if (involved.every((one) => busy.untilMs(one) < nowMs - RECENTLY_BUSY_MS)) return;
+    request.hasBusyExtension = true;
+    request.deadlineMs = nowMs + MAX_BUSY_MS;
+  }
+}
+
+function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {
+  return rejected('unavailable', writes ? `${why}; nothing was written` : why);
+}
+
+/** The outcome of a request that may have run at an earlier leader, and must not run again. */
+function lostInFailover({ writes }: RoutedRequest): RequestOutcome {
+  return writes ? unknownOutcome(LEADER_CHANGED) : rejected('unavailable', LEADER_CHANGED);
+}
+
+function endOf(writes: boolean, outcome: RequestOutcome): OutcomeLabel {
+  if (outcome.outcome === 'rejected') return outcome.code;
+  if (outcome.outcome === 'unknown') return 'unknown';
+  return writes ? 'applied' : 'answered';
+}

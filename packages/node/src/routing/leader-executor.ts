@@ -1,0 +1,475 @@
+/**
+ * Runs commands on the leader of their partition, and replies once the replication protocol allows it.
+ *
+ * 1. A command runs within one event-loop turn, and all its changes form one log entry.
+ * 2. A retried command runs only if this node has no record of its request id, so it takes effect once despite
+ *    failovers. If its reply is small, the reply is replicated with the changes, so that a later leader can return it.
+ * 3. A command is not started after its deadline, or if it was sent before this node became leader. Its sender may
+ *    already have retried it elsewhere.
+ * 4. A command that finds an expired value or hash field deletes it, and replies only when the deletion is committed.
+ *    It then stays deleted even if the next leader's clock is behind.
+ * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
+ *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
+ * 6. A command that follows another in its message runs only if that one has run. Otherwise it is returned, and the
+ *    sender keeps the order. A write replicates the replies of the commands before it (`unlogged-replies.ts`).
+ * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
+ */
+import { ByteRange } from '@torc/base/byte-range';
+import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { RequestId } from '@torc/cluster/replication/messages';
+import { requestIdText } from '@torc/cluster/replication/request-log';
+import type { Leadership } from '@torc/cluster/leadership';
+import { needsLeaderConfirmation, isQuorumMet, type Quorum } from '@torc/cluster/quorum/requirements';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { EngineKey } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
+import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
+import type { AppendBatches } from '../replication/append-batches.ts';
+import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
+import { ExpiredDeletes } from './expired-deletes.ts';
+import type { ForwardedRequest } from './forwarded-request.ts';
+import type { Routes } from './routes.ts';
+import { SerialMap } from './serial-map.ts';
+import { UnloggedReplies, readOnlyReplyId } from './unlogged-replies.ts';
+
+export interface LeaderExecutorParts {
+  readonly node: NodeParts;
+  readonly store: Pick<EngineReplicaStore, 'batch' | 'begin' | 'written'>;
+  readonly appends: AppendBatches;
+  readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
+  runner(): CommandRunner;
+  /**
+   * Whether all members are known to support scripts. They then accept the result `running`, and a kept reply that is
+   * longer than `REPLICATION_LIMITS.shortReplyBytes`.
+   */
+  allSupportScripts(): boolean;
+  /**
+   * The replication protocol. Undefined, so that no command runs, from the rollback of a log batch until the protocol
+   * restarts.
+   */
+  leadership(): Leadership | undefined;
+  /** Schedules the sending of pending replication messages for the end of this event-loop turn. */
+  wake(): void;
+}
+
+export type ExpireOutcome = 'done' | 'not-leader' | 'refused';
+
+/** A command that has run, and whose reply waits. */
+interface ExecutedCommand {
+  /** The append that must be committed first, or 0. */
+  readonly number: number;
+  readonly hasChanges: boolean;
+  readonly endedMs: number;
+}
+
+const NONE: readonly Quorum[] = [];
+
+/** The interval between reports about a long script. It is below the time after which a silent leader is suspected. */
+const REPORT_MS = 100;
+
+/** After a report, a command that cannot become a hint may still start for this long. */
+const START_WITHIN_MS = 2000;
+
+/** How long the work of a command that finished too late is kept for its retry. */
+const KEEP_FINISHED_MS = 2000;
+
+export class LeaderExecutor {
+  readonly expiredDeletes: ExpiredDeletes;
+  /** The request whose command is being executed at this moment. */
+  runningRequest: RequestId | undefined = undefined;
+  readonly #parts: LeaderExecutorParts;
+  /**
+   * Requests that are waiting for replication, keyed by the token with which the protocol will report their outcome.
+   */
+  readonly #waiting = new SerialMap<ForwardedRequest>();
+  /** Requests that are committed, but not yet on as many replicas as their consistency level requires. */
+  #awaitingReplicas: ForwardedRequest[] = [];
+  /** The time at which this node became leader, for each partition that it leads. */
+  readonly #servedSinceMs = new Map<number, number>();
+  /** Commands that wait for a disk read or a long script, by request id. A later attempt replaces an earlier one. */
+  readonly #loading = new Map<string, ForwardedRequest>();
+  /** The bodies of commands whose wait ended after their time limit, by request id. */
+  readonly #finishedLate = new Map<string, Uint8Array>();
+  readonly #repeatsScripts: boolean;
+  readonly #overtakesPaused: boolean;
+  readonly #dropsUnlogged: boolean;
+  #isReportDue = false;
+  #tokens = 0;
+
+  constructor(parts: LeaderExecutorParts) {
+    this.#parts = parts;
+    this.expiredDeletes = new ExpiredDeletes(parts.node, (partition, work) => this.#write(partition, work));
+    const { probe } = parts.node.ports;
+    this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
+    this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
+    this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
+  }
+
+  get servesAny(): boolean {
+    return this.#servedSinceMs.size > 0;
+  }
+
+  /** Call when this node becomes leader of a partition. */
+  becameLeader(partition: number, nowMs: number): void {
+    this.#servedSinceMs.set(partition, Math.floor(nowMs));
+  }
+
+  /** Call when this node stops leading a partition. */
+  steppedDown(partition: number): void {
+    this.#servedSinceMs.delete(partition);
+    this.#parts.node.holds.closeAll('outdated', partition);
+    this.expiredDeletes.abandon(partition);
+  }
+
+  /**
+   * Runs a command, and returns the monotonic time at its end. The caller passes that as `nowMs` for the next command,
+   * which saves a clock read. `previous` is the command that it follows, which arrived in the same event-loop turn.
+   */
+  execute(request: ForwardedRequest, nowMs: number, previous?: ForwardedRequest): number {
+    if (previous !== undefined && !this.#follows(request, previous)) {
+      request.end('behind');
+      return nowMs;
+    }
+    const mayBeKnown = request.attempt > 1 && (this.#loading.size > 0 || this.#finishedLate.size > 0);
+    return mayBeKnown && this.#joinsEarlierAttempt(request) ? nowMs : this.#start(request, nowMs);
+  }
+
+  /** Prepares a command to run after the one before it in its chain. Returns false if it must not run yet. */
+  #follows(request: ForwardedRequest, previous: ForwardedRequest): boolean {
+    if (previous.progress === 'paused') {
+      request.progress = 'paused';
+      this.#parts.runner().preload(request.body);
+      return this.#overtakesPaused;
+    }
+    if (previous.progress === 'stopped') return false;
+    const unlogged =
+      previous.progress === 'unchanged' ? (previous.unlogged ?? new UnloggedReplies()) : previous.unlogged;
+    if (previous.progress === 'unchanged') unlogged?.add(previous, previous.reply.view());
+    request.unlogged = unlogged;
+    if (unlogged === undefined || !request.writes) return true;
+    return !unlogged.areTooLarge && this.#mayKeep(unlogged.longestBytes);
+  }
+
+  /** Lets a retry take over the work of an earlier attempt. Returns true if that work is still in progress. */
+  #joinsEarlierAttempt(request: ForwardedRequest): boolean {
+    const id = requestIdText(request);
+    const earlier = this.#loading.get(id);
+    request.body = earlier?.body ?? this.#finishedLate.get(id) ?? request.body;
+    this.#finishedLate.delete(id);
+    if (earlier !== undefined) this.#suspend(id, request);
+    return earlier !== undefined;
+  }
+
+  #start(request: ForwardedRequest, nowMs: number): number {
+    const { partition, sentMs } = request;
+    const leadership = this.#parts.leadership();
+    const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
+    const isInTime = sentMs >= sinceMs && !request.isLate(nowMs);
+    if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
+      request.end('elsewhere', leadership?.leaderOf(partition));
+    } else if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
+    else if (this.#isNew(leadership, request) && this.#hasReplicas(leadership, request)) {
+      const { broker } = this.#parts.node;
+      broker.deferEvents();
+      try {
+        return this.#run(leadership, request, nowMs);
+      } finally {
+        broker.endDeferral(true);
+      }
+    }
+    return nowMs;
+  }
+
+  /**
+   * Deletes the key's values that have expired at `cutoffMs`, for background expiry. Does not wait for the delete to be
+   * committed.
+   */
+  expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
+    let isAccepted = false as boolean;
+    if (!this.writeAside(partition, () => (isAccepted = this.#parts.node.expirer.expire(key, cutoffMs))))
+      return 'not-leader';
+    return isAccepted ? 'done' : 'refused';
+  }
+
+  /**
+   * Runs `work` and replicates its writes, without waiting for their commit. Returns false if it is not the leader.
+   * `completes` is a suspended request whose last writes these are. It is logged with them, and does not run again.
+   */
+  writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
+    if (this.#parts.leadership()?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition))
+      return false;
+    const suspended = completes && this.#loading.get(requestIdText(completes));
+    // Extend the time limit, because a request that is returned as late is sent again as if it had not run.
+    if (suspended !== undefined) this.#report(suspended, this.#parts.node.ports.clock.monotonicMs());
+    return this.#write(partition, work, completes) !== undefined;
+  }
+
+  /** Call when the append that this command was waiting for is committed. */
+  committed(token: number): void {
+    const request = this.#waiting.take(token);
+    if (request !== undefined) this.#answer(request);
+  }
+
+  /**
+   * Rechecks the committed requests whose consistency level requires more replicas than a majority. More followers may
+   * have acknowledged them during this event-loop turn.
+   */
+  endTurn(nowMs: number): void {
+    if (this.#awaitingReplicas.length === 0) return;
+    const beyond = this.#awaitingReplicas;
+    this.#awaitingReplicas = [];
+    for (const request of beyond) {
+      request.untilMs ??= nowMs + request.withinMs;
+      if (nowMs <= request.untilMs) this.#answer(request);
+    }
+  }
+
+  /**
+   * Returns a waiting command to its sender, because this node stepped down as leader before the command was committed.
+   */
+  returnToSender(token: number): void {
+    this.#waiting.take(token)?.end('left');
+  }
+
+  /** Returns all waiting commands to their senders, which retry them on the next leader. */
+  returnAllToSenders(): void {
+    this.#servedSinceMs.clear();
+    this.#parts.node.holds.closeAll('outdated');
+    this.expiredDeletes.abandon();
+    this.#waiting.forEach((_, token) => this.returnToSender(token));
+  }
+
+  /**
+   * Call after a split has renumbered the partitions. Commands that are still waiting for their keys to load from disk
+   * are returned to their senders to be routed again.
+   */
+  onSplit(): void {
+    const loading = [...this.#loading.values()];
+    this.#loading.clear();
+    this.#parts.node.holds.closeAll('outdated');
+    this.expiredDeletes.abandon();
+    for (const request of loading) request.end('elsewhere');
+  }
+
+  #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {
+    const { store, appends, node } = this.#parts;
+    const { body, partition } = request;
+    node.recordStore.announceBusy(body.length);
+    store.begin(request.firstSentStamp);
+    this.runningRequest = request;
+    const result = body.length === 0 ? undefined : this.#parts.runner().run(body, partition, nowMs);
+    this.runningRequest = undefined;
+    const { expired } = node.recordStore.running;
+    const changes = store.written();
+    if (result instanceof Promise) {
+      this.#executeAfter(result, request);
+      return nowMs;
+    }
+    const endedMs = result?.endedMs ?? nowMs;
+    if (result !== undefined) request.ran(result);
+    const hasChanges = changes !== undefined;
+    let number: number;
+    if (hasChanges) {
+      const id = this.#repeatsScripts && result?.ranScript === true ? undefined : request;
+      const others = this.#dropsUnlogged ? undefined : request.unlogged?.replies;
+      number = leadership.wrote(partition, changes, id, result && this.#keptReply(result), others);
+      request.unlogged = undefined;
+      appends.wrote(store.batch, number);
+    } else number = appends.appendOf(result?.pendingBatch ?? 0);
+    const ran = { number, hasChanges, endedMs };
+    if (expired === undefined) this.#answerAfter(leadership, request, ran);
+    else this.#answerAfterDeleting(leadership, request, ran, expired);
+    if (result?.wantsResend === true) request.progress = 'stopped';
+    return endedMs;
+  }
+
+  #answerAfterDeleting(
+    leadership: Leadership,
+    request: ForwardedRequest,
+    ran: ExecutedCommand,
+    expired: EngineKey[],
+  ): void {
+    this.expiredDeletes.deleteAll(request.partition, expired, (number) => {
+      if (number === undefined) request.end(ran.hasChanges ? 'left' : 'elsewhere');
+      else this.#answerAfter(leadership, request, { ...ran, number: Math.max(ran.number, number) });
+    });
+  }
+
+  #answerAfter(
+    leadership: Leadership,
+    request: ForwardedRequest,
+    { number, hasChanges, endedMs }: ExecutedCommand,
+  ): void {
+    const { partition } = request;
+    if (hasChanges) {
+      request.number = number;
+      request.progress = 'logged';
+      leadership.whenWritten(partition, number, this.#token(request));
+    } else if (leadership.canRun(partition)) {
+      request.progress = 'unchanged';
+      const isStrict = needsLeaderConfirmation(request.level);
+      // A read that has nothing to wait for can be answered at once, unless it comes from this node's own client. A
+      // synchronous reply would make that client's next command start re-entrantly, inside this call.
+      const mayEndNow = number === 0 && !isStrict && request.node !== this.#parts.node.identity.actor;
+      if (mayEndNow && leadership.canReadUnderLease(partition, endedMs)) this.#answer(request);
+      else leadership.whenRead(partition, number, this.#token(request), isStrict, endedMs);
+    } else {
+      // This node can no longer serve the partition, because the command read a damaged storage block. Return the
+      // command to its sender, which retries it on the next leader.
+      request.end('elsewhere');
+    }
+  }
+
+  /** Returns the reply to replicate with a command's changes, if a retry needs it and it is not too long. */
+  #keptReply({ isReplyDerivable: isForeseen, keepsLongReply, reply }: CommandResult): Uint8Array | undefined {
+    if (isForeseen) return undefined;
+    const fits = keepsLongReply ? this.#mayKeep(reply.length) : reply.length <= REPLICATION_LIMITS.shortReplyBytes;
+    return fits ? reply.view() : undefined;
+  }
+
+  /** Whether all followers accept a replicated reply of this size. */
+  #mayKeep(replyBytes: number): boolean {
+    return replyBytes <= REPLICATION_LIMITS.shortReplyBytes || this.#parts.allSupportScripts();
+  }
+
+  /** Whether enough followers are caught up for the request's level. If not, the request ends. */
+  #hasReplicas(leadership: Leadership, request: ForwardedRequest): boolean {
+    const beyond = this.#extraQuorumsOf(request);
+    if (beyond.length === 0 || this.#areMet(beyond, leadership.replicasWith(request.partition, 0))) return true;
+    request.end('short');
+    return false;
+  }
+
+  #areMet(quorums: readonly Quorum[], nodes: readonly number[]): boolean {
+    const reachable = nodes.filter((node) => this.#parts.routes.isReachable(node));
+    return quorums.every((quorum) => isQuorumMet(quorum, reachable));
+  }
+
+  /**
+   * Serves `WAIT` by counting the replicas that have the partition's last change. Unlike other requests, this one waits
+   * on the leader even if too few followers are caught up. Returning it to the sender's queue would delay the commands
+   * queued behind it.
+   */
+  #countReplicas(leadership: Leadership, request: ForwardedRequest, nowMs: number): void {
+    const { partition } = request;
+    request.number = leadership.lastAppendOf(partition);
+    request.heldBy = (nodes) => ByteRange.of(Uint8Array.of(nodes.length));
+    leadership.whenRead(partition, request.number, this.#token(request), false, nowMs);
+  }
+
+  /** See `ReplicatedWrite`. */
+  #write(partition: number, work: () => void, id?: RequestId): number | undefined {
+    const { store, appends } = this.#parts;
+    const leadership = this.#parts.leadership();
+    if (leadership?.canRun(partition) !== true) return undefined;
+    this.#parts.wake();
+    let number = 0;
+    store.begin();
+    try {
+      work();
+    } finally {
+      const changes = store.written();
+      if (changes !== undefined) {
+        number = leadership.wrote(partition, changes, id);
+        appends.wrote(store.batch, number);
+      }
+    }
+    return number;
+  }
+
+  #executeAfter(loaded: Promise<void>, request: ForwardedRequest): void {
+    const { clock } = this.#parts.node.ports;
+    const id = requestIdText(request);
+    this.#suspend(id, request);
+    const execute = (): void => {
+      const latest = this.#loading.get(id);
+      if (latest?.body !== request.body) return;
+      const nowMs = clock.monotonicMs();
+      this.#loading.delete(id);
+      if (latest.isLate(nowMs)) this.#keepForRetry(id, latest.body);
+      this.#start(latest, nowMs);
+      this.#parts.wake();
+    };
+    void runInBackground(clock, loaded.then(execute));
+    this.#scheduleReport();
+  }
+
+  #suspend(id: string, request: ForwardedRequest): void {
+    this.#loading.set(id, request);
+    request.progress = 'paused';
+  }
+
+  #keepForRetry(id: string, body: Uint8Array): void {
+    this.#finishedLate.set(id, body);
+    this.#parts.node.ports.clock.setTimer(KEEP_FINISHED_MS, () => this.#finishedLate.delete(id));
+  }
+
+  #scheduleReport(): void {
+    const { holds, ports, workBudget } = this.#parts.node;
+    if (this.#isReportDue || !(holds.any || workBudget.hasWaiters) || this.#loading.size === 0) return;
+    this.#isReportDue = true;
+    ports.clock.setTimer(REPORT_MS, () => {
+      this.#isReportDue = false;
+      for (const request of this.#loading.values()) this.#report(request, ports.clock.monotonicMs());
+      this.#scheduleReport();
+    });
+  }
+
+  #report(request: ForwardedRequest, nowMs: number): void {
+    request.reportRunning();
+    // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit. If
+    // the write is too late, it is returned to the sender, which sends it again, and the retry applies the result.
+    request.mayBecomeHint ??= request.writes && this.#parts.runner().isHintable(request.body);
+    if (request.mayBecomeHint) return;
+    request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
+  }
+
+  #answer(request: ForwardedRequest): void {
+    const beyond = request.number === undefined ? NONE : this.#extraQuorumsOf(request);
+    if (request.heldBy === undefined && beyond.length === 0) request.answer();
+    else this.#answerWithReplicas(request, beyond);
+  }
+
+  #answerWithReplicas(request: ForwardedRequest, beyond: readonly Quorum[]): void {
+    const nodes = this.#parts.leadership()?.replicasWith(request.partition, request.number) ?? [];
+    // `nodes` is empty if this node is no longer the leader. It then cannot tell which replicas have the write. If the
+    // request needs more than a majority, return it to its sender, because only the new leader can check that.
+    if (nodes.length === 0) return beyond.length === 0 ? request.answer() : request.end('left');
+    if (!beyond.every((quorum) => isQuorumMet(quorum, nodes))) this.#awaitingReplicas.push(request);
+    else request.answer(request.heldBy?.(nodes));
+  }
+
+  #extraQuorumsOf(request: ForwardedRequest): readonly Quorum[] {
+    const { level, partition, writes } = request;
+    if (level === 'quorum' || !(writes || isReplicaCountQuery(request))) return NONE;
+    const demand = this.#parts.routes.demandOf(partition, level);
+    return 'impossible' in demand ? NONE : demand.beyond;
+  }
+
+  /**
+   * Whether the request should run. If an earlier attempt has run, or may have, this answers the request and returns
+   * false.
+   */
+  #isNew(leadership: Leadership, request: ForwardedRequest): boolean {
+    const { firstSentStamp, isRetry, partition, writes } = request;
+    if (!isRetry || (!writes && firstSentStamp === 0)) return true;
+    const asWrite = leadership.lookUpRetry(partition, request, firstSentStamp);
+    const { was, number, reply } =
+      asWrite.was === 'done' ? asWrite : leadership.lookUpRetry(partition, readOnlyReplyId(request), firstSentStamp);
+    if (was === 'new') return true;
+    request.progress = 'logged';
+    // The result `done` would say that the command has changed data.
+    if (was === 'lost' || (reply.length === 0 && asWrite.was !== 'done')) request.end('unknown');
+    else {
+      request.ranEarlier(number, reply);
+      leadership.whenWritten(partition, number, this.#token(request));
+    }
+    return false;
+  }
+
+  #token(request: ForwardedRequest): number {
+    this.#tokens += 1;
+    this.#waiting.add(this.#tokens, request);
+    return this.#tokens;
+  }
+}

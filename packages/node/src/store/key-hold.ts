@@ -1,0 +1,219 @@
+/**
+ * A hold on keys, for a command, transaction or script that runs over many event-loop turns on a private write set.
+ *
+ * - A hold with a scope is exclusive. It covers all keys that its script may use, and all commands for them wait.
+ * - A barrier is an exclusive hold that only makes commands wait, for a flush. No write ends it, and it has no limit.
+ * - Any other hold covers the keys that its commands have accessed. Writes to these keys wait, and reads do not.
+ *
+ * 1. A hold's changes to keys are applied in one turn, or never. Pages of a new collection may be stored earlier,
+ *    because no head refers to them yet.
+ * 2. Any other write to a held key ends the hold as `outdated`, so a hold that is still open has seen no stale value.
+ *    Making commands wait only ensures progress. Hints, and a flush that has already begun, do not wait.
+ * 3. Time stands still for a hold, and background expiry leaves the held values that are live at that time.
+ */
+import type { CollectionIdentity } from '@torc/collections/pages/page-store';
+import { type EngineKey, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { HoldWriteSet, type NewCollection } from './hold-write-set.ts';
+import { Keyspace } from './keyspace.ts';
+import type { RecordStore } from './record-store.ts';
+
+/**
+ * Why a hold ended:
+ * - `released`: its owner has finished.
+ * - `outdated`: its keys may have changed, so its commands must run again.
+ * - `killed`: a client sent SCRIPT KILL.
+ * - `timed-out`: its script ran for too long.
+ * - `stopped`: the node is stopping.
+ */
+export type HoldEndReason = 'released' | 'outdated' | 'killed' | 'timed-out' | 'stopped';
+
+/** The keys that a script may use. */
+export interface HoldScope {
+  covers(bucket: number, position: number): boolean;
+}
+
+export interface HoldOptions {
+  /** Absent on a standalone node. */
+  readonly partition?: number | undefined;
+  /** Makes the hold exclusive. */
+  readonly scope?: HoldScope | undefined;
+  /** Whether none of its commands writes. */
+  readonly isReadOnly?: boolean;
+  readonly isBarrier?: boolean;
+}
+
+export interface HoldParts {
+  readonly expiryClock: ExpiryClock;
+  readonly recordStore: RecordStore;
+  /** See `KeyHolds.building`. */
+  readonly building: Set<number>;
+  /** Called for each collection of which a command has stored pages, but will never store the head. */
+  onAbandoned(db: number, identity: CollectionIdentity): void;
+  onClosed(): void;
+}
+
+/**
+ * A leader deletes the expired keys that a hold has read, up to this many, before it replies. Background expiry deletes
+ * the rest.
+ */
+const MAX_EXPIRED_KEYS = 4096;
+
+export class KeyHold {
+  readonly partition: number | undefined;
+  readonly scope: HoldScope | undefined;
+  readonly isReadOnly: boolean;
+  readonly isBarrier: boolean;
+  /** The time by which the hold's commands decide expiry. */
+  readonly wallMs: number;
+  /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
+  readonly keyspace: Keyspace;
+  /** Resolves when waiting commands should try again, because the hold has ended or has become busy. */
+  readonly waited: Promise<void>;
+  /** Whether the hold is exclusive, and so old that commands no longer wait for it. */
+  isBusy = false;
+  /** Whether a write waits for this hold. Further long runs on its keys then wait too, or the write could starve. */
+  isAwaited = false;
+  end: HoldEndReason | undefined;
+  /** Called once, when the hold ends. This may happen in the middle of another command's write. */
+  onEnd: () => void = () => {};
+  readonly #parts: HoldParts;
+  readonly #writes: HoldWriteSet;
+  readonly #lineageFloor: number;
+  readonly #expired: EngineKey[] = [];
+  /** The new collections of which some pages have been stored. */
+  #built: readonly NewCollection[] = [];
+  /** The latest expiry among the hash fields that any command has found expired since the hold was opened. */
+  #expiredFieldMs = 0;
+  /** The earliest expiry of a hash field that the hold's commands have postponed or removed. */
+  #prolongedFieldMs = Infinity;
+  #wake: () => void = () => {};
+
+  constructor(parts: HoldParts, { partition, scope, isReadOnly = false, isBarrier = false }: HoldOptions) {
+    this.#parts = parts;
+    this.partition = partition;
+    this.scope = scope;
+    this.isReadOnly = isReadOnly;
+    this.isBarrier = isBarrier;
+    this.#writes = new HoldWriteSet(parts.recordStore);
+    this.keyspace = new Keyspace(this.#writes);
+    this.wallMs = parts.expiryClock.wallMs();
+    this.#lineageFloor = parts.recordStore.lineageFloor;
+    this.waited = new Promise((resolve) => (this.#wake = resolve));
+  }
+
+  get isExclusive(): boolean {
+    return this.scope !== undefined;
+  }
+
+  /** Whether the hold is open, and nothing that it may have read has been rolled back or found expired. */
+  get isValid(): boolean {
+    if (this.#writes.hasAccessedExpired) return false;
+    if (this.#writes.hasAccessedExpiredField && this.#prolongedFieldMs <= this.#expiredFieldMs) return false;
+    return this.end === undefined && this.#parts.recordStore.lineageFloor === this.#lineageFloor;
+  }
+
+  /** Rarely, this is also true for another key with the same hash values. */
+  covers(key: EngineKey): boolean {
+    if (this.isBarrier) return false;
+    return this.isExclusive ? this.coversPosition(key.bucket, key.position) : this.#writes.hasAccessed(key);
+  }
+
+  /** Only an exclusive hold covers whole positions. */
+  coversPosition(bucket: number, position: number): boolean {
+    return bucket < FIRST_SYSTEM_BUCKET && this.scope?.covers(bucket, position) === true;
+  }
+
+  /** Holds a key before the first access to it. */
+  include(key: EngineKey): void {
+    this.#writes.access(key);
+  }
+
+  /** Called when a read has found a key expired. A hold for which it is still live could bring it back. */
+  noteExpired(key: EngineKey, expiresAtMs: number): void {
+    if (!this.isReadOnly && expiresAtMs > this.wallMs) this.#writes.noteExpired(key);
+  }
+
+  /**
+   * Called when a read has found a hash field expired. A hash can lose fields all the time, so accessing it does not
+   * suffice to invalidate the hold. The hold must also have prolonged a field that was due by then.
+   */
+  noteExpiredField(key: EngineKey, expiresAtMs: number): void {
+    if (this.isReadOnly || expiresAtMs <= this.wallMs) return;
+    this.#writes.noteExpiredField(key);
+    this.#expiredFieldMs = Math.max(this.#expiredFieldMs, expiresAtMs);
+  }
+
+  /** Called when one of the hold's commands has postponed or removed the expiry of a hash field. */
+  noteProlongedField(oldExpiresAtMs: number): void {
+    this.#prolongedFieldMs = Math.min(this.#prolongedFieldMs, oldExpiresAtMs);
+  }
+
+  /** Runs one slice of work, which uses `keyspace`. If it throws, its writes are dropped. */
+  run(work: () => void): void {
+    const { expiryClock, recordStore } = this.#parts;
+    const { running } = recordStore;
+    const slice = (): boolean => this.keyspace.atomically(work);
+    if (this.partition === undefined) return void expiryClock.frozenAt(this.wallMs, slice);
+    running.begin(0);
+    try {
+      expiryClock.frozenAt(this.wallMs, slice);
+    } finally {
+      running.end();
+      for (const key of running.expired ?? []) if (this.#expired.length < MAX_EXPIRED_KEYS) this.#expired.push(key);
+    }
+  }
+
+  /** Returns a function that drops the writes that are buffered from now on. */
+  savepoint(): () => void {
+    const { size } = this.#writes;
+    return () => this.#writes.truncate(size);
+  }
+
+  /** The size of the buffered pages if `storePages` can store them, and otherwise 0. */
+  get storableBytes(): number {
+    return this.#writes.storableBytes;
+  }
+
+  /** Stores the buffered pages of new collections, which invalidates all savepoints. Throws a `Refusal`. */
+  storePages(withHeads: boolean): void {
+    this.#built = [...this.#writes.created];
+    for (const { identity } of this.#built) this.#parts.building.add(identity.stamp);
+    this.#parts.recordStore.prepare();
+    this.#writes.storePages(withHeads);
+  }
+
+  /**
+   * Ends the hold, and stores its writes as those of the current command. Returns `outdated`, and stores nothing, if
+   * the hold is no longer valid. Throws a `Refusal` if the disk is full.
+   */
+  apply(): 'outdated' | 'unchanged' | 'written' {
+    const { recordStore } = this.#parts;
+    const { isValid } = this;
+    // The collector checks the head before it frees anything, so it leaves a finished collection alone.
+    this.close('released');
+    if (!isValid) return 'outdated';
+    for (const key of this.#expired) recordStore.running.foundExpired(key);
+    if (this.#writes.size === 0) return 'unchanged';
+    recordStore.prepare();
+    this.#writes.store();
+    return 'written';
+  }
+
+  markBusy(): void {
+    this.isBusy = true;
+    this.#wake();
+  }
+
+  close(end: HoldEndReason): void {
+    if (this.end !== undefined) return;
+    this.end = end;
+    for (const { db, identity } of this.#built) {
+      this.#parts.building.delete(identity.stamp);
+      this.#parts.onAbandoned(db, identity);
+    }
+    this.#parts.onClosed();
+    this.#wake();
+    this.onEnd();
+  }
+}

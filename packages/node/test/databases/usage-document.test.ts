@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
+import fc from 'fast-check';
+import { decodeEntries, encodeEntries, mergeEntries } from '../../src/databases/usage-document.ts';
+
+const entries = fc.array(
+  fc.record({
+    db: fc.nat(2),
+    kind: fc.constantFrom('cleared', 'fails', 'loses-atomicity', 'unrecorded' as const),
+    atMs: fc.nat(5),
+    example: fc.constantFrom('', 'sum 1', "MGET with keys 'a' and 'b'"),
+  }),
+);
+
+const VERSION_1 = `torc uses 1
+0 cleared 1735689600000
+0 fails 1735689600250 RENAME with keys 'a' and 'b'
+3 unrecorded 1735689500000
+sum c353b3e9
+`;
+
+test('merging usage entries in any order gives the same document, which survives a round trip', () => {
+  fc.assert(
+    fc.property(entries, entries, entries, (a, b, c) => {
+      const left = encodeEntries(mergeEntries([...mergeEntries([...a, ...b]), ...c]));
+      const right = encodeEntries(mergeEntries([...mergeEntries([...c, ...b, ...c]), ...a]));
+      assert.deepEqual(left, right);
+      assert.deepEqual(encodeEntries(decodeEntries(left)), left);
+    }),
+  );
+});
+
+test('a version 1 usage document is decoded, and any changed or missing byte is detected', () => {
+  const bytes = asciiBytes(VERSION_1);
+  assert.equal(latin1Text(encodeEntries(decodeEntries(bytes))), VERSION_1);
+  for (const [at, byte] of bytes.entries()) {
+    for (const bit of [0x01, 0x80]) assert.throws(() => decodeEntries(bytes.with(at, byte ^ bit)), CodecError);
+    assert.throws(() => decodeEntries(bytes.subarray(0, at)), CodecError);
+  }
+});

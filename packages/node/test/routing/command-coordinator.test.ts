@@ -1,0 +1,233 @@
+/** Tests that commands reach the leader in order, are retried after a failover, and complete exactly once. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ByteRange } from '@torc/base/byte-range';
+import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { BusyNodes, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
+import { CommandCoordinator } from '../../src/routing/command-coordinator.ts';
+import { CallbackRequest, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
+import { Deadlines } from '../../src/time/deadlines.ts';
+import { RequestCounts } from '../../src/routing/request-counts.ts';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+
+const REPLICAS = [1, 2, 3].map((node) => ({ node, dc: 'a' }));
+const REPLY = ByteRange.of(Uint8Array.of(1));
+
+type SentCommand = Pick<RoutedRequest, 'body' | 'count' | 'isRetry'>;
+
+/** The router of node 1 in a simulated ring. `leader` determines where commands are sent. */
+interface World {
+  readonly scheduler: Scheduler;
+  readonly clock: SimClock;
+  readonly commands: CommandCoordinator;
+  readonly here: SentCommand[];
+  readonly sent: SentCommand[];
+  readonly ends: string[];
+  readonly counts: RequestCounts;
+  readonly busy: BusyNodes;
+  leader: number | undefined;
+  ask(text: string, writes?: boolean, withinMs?: number): void;
+}
+
+function world(): World {
+  const scheduler = new Scheduler();
+  const clock = new SimClock(scheduler);
+  const here: SentCommand[] = [];
+  const sent: SentCommand[] = [];
+  const ends: string[] = [];
+  const counts = new RequestCounts();
+  const busy = new BusyNodes();
+  const self: World = {
+    scheduler,
+    busy,
+    counts,
+    clock,
+    here,
+    sent,
+    ends,
+    leader: undefined,
+    commands: new CommandCoordinator({
+      clock,
+      deadlines: new Deadlines(clock),
+      counts,
+      busy,
+      node: 1,
+      bootId: 1,
+      stamp: () => 100,
+      routes: {
+        to: () => self.leader,
+        leaderOf: () => self.leader,
+        heard: (_, leader) => {
+          if (leader !== 0) self.leader = leader;
+        },
+        isReachable: () => true,
+        hasMajority: () => true,
+        replicasOf: () => [1, 2, 3],
+        demandOf: (_, level) => quorumRequirementsOf(level, REPLICAS, 'a'),
+      },
+      hints: () => ({ serial: 0, areDelivered: () => true }),
+      sendTimeMs: () => clock.monotonicMs(),
+      send: (to, { body, count, isRetry }) => void (to === 1 ? here : sent).push({ body, count, isRetry }),
+      gapAfter: () => 0,
+      keepsOrder: () => true,
+      allKeepOrder: () => true,
+      wake: () => {},
+      prepareLeaderless: () => 'never',
+      suspect: () => {},
+    }),
+    ask: (text: string, writes = true, withinMs = 1000): void => {
+      const command = { rangeId: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
+      const onEnd = ({ outcome, ...rest }: RequestOutcome): void =>
+        void ends.push(`${text} ${'code' in rest ? rest.code : outcome}`);
+      self.commands.run(new CallbackRequest(command, clock.monotonicMs() + withinMs, onEnd), 7);
+    },
+  };
+  return self;
+}
+
+const bodies = (commands: readonly { body: Uint8Array }[]): string[] =>
+  commands.map(({ body }) => new TextDecoder().decode(body));
+
+test('commands wait until a leader is known, and are then sent in arrival order', () => {
+  const ring = world();
+  ring.ask('a');
+  ring.ask('b');
+  assert.deepEqual(ring.here, []);
+  ring.leader = 1;
+  ring.ask('c');
+  assert.deepEqual(bodies(ring.here), [], 'none overtakes those that wait');
+  ring.commands.tick(ring.clock.monotonicMs());
+  assert.deepEqual(bodies(ring.here), ['a', 'b', 'c']);
+});
+
+test('a command that a lost leader did not answer is retried on the next with the same request id', () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a');
+  ring.ask('b');
+  assert.deepEqual(bodies(ring.sent.splice(0)), ['a', 'b']);
+  ring.commands.onResult(2, { count: 2, attempt: 1, kind: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, ['b answered']);
+  ring.leader = undefined;
+  ring.commands.lost(2);
+  ring.ask('c');
+  ring.leader = 3;
+  ring.commands.retryHeld(7);
+  const again = ring.sent;
+  assert.deepEqual(bodies(again), ['a', 'c'], 'the older one first');
+  assert.deepEqual(
+    again.map(({ count, isRetry }) => [count, isRetry]),
+    [
+      [1, true],
+      [3, false],
+    ],
+  );
+  // The old leader's reply arrives late, over a closed connection, and is ignored.
+  ring.commands.onResult(2, { count: 1, attempt: 1, kind: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, ['b answered']);
+  ring.commands.onResult(3, { count: 1, attempt: 2, kind: 'done', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, ['b answered', 'a done']);
+});
+
+test('a command above the size limit is rejected without being sent', () => {
+  const ring = world();
+  ring.leader = 2;
+  const body = new Uint8Array(REPLICATION_LIMITS.changesBytes + 1);
+  const command = { rangeId: 7, body, writes: true, level: 'quorum' } as const;
+  const request = new CallbackRequest(command, 1000, (end) => ring.ends.push('code' in end ? end.code : end.outcome));
+  ring.commands.run(request, 7);
+  assert.deepEqual([ring.ends, ring.sent, ring.commands.open], [['batch-too-large'], [], 0]);
+});
+
+test('a command is redirected to the new leader that the former leader names', () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a');
+  ring.commands.onResult(2, { count: 1, attempt: 1, kind: 'elsewhere', reply: REPLY, leader: 1 });
+  assert.deepEqual(bodies(ring.here), ['a']);
+  ring.commands.onResult(1, { count: 1, attempt: 2, kind: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, ['a answered']);
+  assert.equal(ring.commands.open, 0);
+});
+
+test('at its deadline, a write that was sent has an unknown outcome, and other commands are unavailable', async () => {
+  const ring = world();
+  ring.ask('held');
+  await ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(1100, resolve)));
+  assert.deepEqual(ring.ends.splice(0), ['held unavailable']);
+  ring.commands.tick(ring.clock.monotonicMs());
+  ring.leader = 2;
+  ring.ask('write');
+  ring.ask('read', false);
+  await ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(1100, resolve)));
+  assert.deepEqual(ring.ends.sort(), ['read unavailable', 'write unknown']);
+  assert.deepEqual(
+    [...ring.counts.ends.write],
+    [
+      ['unavailable', 1],
+      ['unknown', 1],
+    ],
+  );
+  assert.deepEqual([...ring.counts.ends.read], [['unavailable', 1]]);
+  assert.deepEqual(ring.counts.routes.write, { here: 0, forwarded: 1, 'for-peer': 0 });
+});
+
+test('each request times out at its own deadline, whatever the order in which the deadlines were set', async () => {
+  const ring = world();
+  const pass = (ms: number): Promise<void> =>
+    ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(ms, resolve)));
+  ring.leader = 2;
+  for (const withinMs of [900, 100, 500, 300]) ring.ask(String(withinMs), true, withinMs);
+  ring.commands.onResult(2, { count: 2, attempt: 1, kind: 'answered', reply: REPLY, leader: 0 });
+  await pass(290);
+  assert.deepEqual(ring.ends.splice(0), ['100 answered']);
+  await pass(50);
+  assert.deepEqual(ring.ends.splice(0), ['300 unknown']);
+  await pass(200);
+  assert.deepEqual(ring.ends.splice(0), ['500 unknown']);
+  await pass(400);
+  assert.deepEqual([ring.ends, ring.commands.open], [['900 unknown'], 0]);
+});
+
+test('the result of an earlier attempt is ignored once a command has been retried', () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a');
+  ring.commands.lost(2);
+  ring.commands.retryHeld(7);
+  ring.commands.onResult(2, { count: 1, attempt: 1, kind: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, []);
+  ring.commands.onResult(2, { count: 1, attempt: 2, kind: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, ['a answered']);
+});
+
+test('a command sent to an unresponsive leader is retried as soon as a new leader is known', () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a');
+  for (let nowMs = 0; nowMs <= 300; nowMs += 10) ring.commands.tick(nowMs);
+  assert.equal(ring.sent.length, 1);
+  ring.leader = 1;
+  ring.commands.tick(310);
+  assert.deepEqual(
+    ring.here.map(({ isRetry }) => isRetry),
+    [true],
+  );
+});
+
+test("repeated busy notices from a replica extend a command's deadline only once", async () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a', true, 1000);
+  let notices = 0;
+  const renew = (): void => {
+    ring.busy.note(3, (notices += 1), MAX_BUSY_MS, ring.clock.monotonicMs());
+    ring.clock.setTimer(500, renew);
+  };
+  renew();
+  await ring.scheduler.runUntil(() => ring.ends.length > 0, 60_000);
+  assert.deepEqual(ring.ends, ['a unknown']);
+  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_BUSY_MS);
+});

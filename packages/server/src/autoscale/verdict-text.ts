@@ -1,9 +1,0 @@
-/** Describes a decision of the autoscaler and its outcome in one line. */
-import type { DecisionRecord } from '@torc/node/autoscale/autoscaler';
-
-export function verdictText({ action, db, node, outcome, problem, text }: DecisionRecord): string {
-  const object = db === undefined ? node : `database ${db}`;
-  const deed = object === undefined ? action : `${action} ${object}`;
-  if (outcome === 'refused') return `cannot ${deed}: ${problem}`;
-  return outcome === 'advised' ? `would ${action} ${object ?? 'a node'}: ${text}` : `${deed}: ${text}`;
-}

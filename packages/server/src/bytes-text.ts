@@ -1,0 +1,70 @@
+/**
+ * Converts keys and values, which are arbitrary bytes, to text.
+ *
+ * For people, printable text is shown as is; anything else is quoted, with `\xNN` escapes. In JSON, valid UTF-8 is a
+ * string and anything else is `{"hex": "00ff"}`. Text stays readable, and different values stay distinguishable.
+ */
+
+const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
+const ESCAPES: Readonly<Record<number, string>> = { 9: '\\t', 10: '\\n', 13: '\\r', 34: '\\"', 92: '\\\\' };
+
+/** Decodes UTF-8 without loss. Returns `undefined` if the bytes are not valid UTF-8. */
+export function decodeUtf8(bytes: Uint8Array): string | undefined {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch (error) {
+    if (error instanceof TypeError) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Escapes control characters, so that a value cannot move the cursor or change colours. Newlines and tabs in otherwise
+ * printable text are kept.
+ */
+export function printableValue(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes);
+  return text === undefined || CONTROL.test(text.replaceAll(/[\n\t]/g, '')) ? quoteBytes(bytes) : text;
+}
+
+/** Formats one of several values on a line. It is quoted if it could be mistaken for a separator or a quoted value. */
+export function formatCell(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes);
+  return text === undefined || text === '' || text.startsWith('"') || CONTROL.test(text) ? quoteBytes(bytes) : text;
+}
+
+export function quoteBytes(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes);
+  const parts = text === undefined ? [...bytes].map(byteText) : Array.from(text, characterText);
+  return `"${parts.join('')}"`;
+}
+
+/** The inverse of `formatCell`. Text that is not in quotes stands for itself. */
+export function parseCell(text: string): Uint8Array {
+  if (text.length < 2 || !text.startsWith('"') || !text.endsWith('"')) return Buffer.from(text);
+  const parts = text.slice(1, -1).split(/(\\x[\da-fA-F]{2}|\\[tnr"\\])/);
+  return Buffer.concat(parts.map((part, at) => (at % 2 === 0 ? Buffer.from(part) : Buffer.of(escapedByte(part)))));
+}
+
+function escapedByte(escape: string): number {
+  const named = Object.entries(ESCAPES).find(([, text]) => text === escape);
+  return named === undefined ? Number.parseInt(escape.slice(2), 16) : Number(named[0]);
+}
+
+export type JsonBytes = string | { readonly hex: string };
+
+export function toJsonBytes(bytes: Uint8Array): JsonBytes {
+  return decodeUtf8(bytes) ?? { hex: Buffer.from(bytes).toString('hex') };
+}
+
+function characterText(character: string): string {
+  const code = character.codePointAt(0) ?? 0;
+  const escaped = ESCAPES[code];
+  if (escaped !== undefined) return escaped;
+  return CONTROL.test(character) ? [...Buffer.from(character, 'utf8')].map(byteText).join('') : character;
+}
+
+function byteText(byte: number): string {
+  const isPlain = byte >= 0x20 && byte < 0x7f;
+  return ESCAPES[byte] ?? (isPlain ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`);
+}

@@ -1,0 +1,40 @@
+/** Lists, removes and checks the checkpoints in the data directory. */
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DiskError } from '@torc/base/errors';
+import { MembershipError } from '@torc/node/membership/enrol';
+import { CHECKPOINTS_DIRECTORY, isCheckpoint } from '@torc/storage/maintenance/checkpoint';
+import type { FilePorts } from '@torc/storage/commit-log/log-file';
+import { manifestNumbers } from '@torc/storage/commit-log/names';
+import { errorCodeOf } from '../process/error-code.ts';
+import { type SavePorts, SAVE_NAME_PATTERN } from './checkpoint-saver.ts';
+
+export function savedCheckpoints(dataDirectory: string): Pick<SavePorts, 'list' | 'remove'> {
+  const folder = join(dataDirectory, CHECKPOINTS_DIRECTORY);
+  return {
+    list: () =>
+      readdir(folder).catch((error: unknown) => (errorCodeOf(error) === 'ENOENT' ? [] : refuse(folder, error))),
+    remove: (name) =>
+      rm(join(folder, name), { recursive: true, force: true }).catch((error: unknown) => refuse(folder, error)),
+  };
+}
+
+function refuse(folder: string, error: unknown): never {
+  throw new DiskError('io', folder, (error as Error).message);
+}
+
+/**
+ * Detects a backup that was copied to the wrong place. If the directory `backup` already exists, `cp -R save-N backup`
+ * creates `backup/save-N`. A node started on `backup` would then silently use older data, or none.
+ *
+ * Throws a `MembershipError` if the data directory contains such a nested backup, and no node has run in the directory
+ * yet.
+ */
+export function requireNoNestedSave(ports: FilePorts): void {
+  const names = ports.disk.list('');
+  const nested = names.findLast((name) => SAVE_NAME_PATTERN.test(name));
+  if (nested === undefined || (manifestNumbers(names).length > 0 && !isCheckpoint(ports))) return;
+  throw new MembershipError(
+    `the directory contains another backup, ${nested}, which was copied into an existing directory: restore from ${nested} instead (a ring member also needs the identity file and the cluster directory), or move it away to start without it`,
+  );
+}

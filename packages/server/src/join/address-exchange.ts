@@ -1,0 +1,250 @@
+/**
+ * Exchanges addresses between members ("roll calls"). A request carries the sender's address, and the reply carries the
+ * responder's time and all member addresses that it knows. A member whose address has changed is therefore found as
+ * long as it can reach one other member. See `docs/internals/protocols/peer-auth.md`.
+ */
+import { setMaxListeners } from 'node:events';
+import { pid } from 'node:process';
+import { asciiBytes } from '@torc/base/bytes';
+import { DiskError } from '@torc/base/errors';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
+import type { Topology } from '@torc/node/admin/ring-api';
+import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import type { NodeLog } from '../log/node-log.ts';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { requestAddresses } from './member-requests.ts';
+import { MemberAddresses, type AddressChange } from './member-addresses.ts';
+import { addressText, parseAddress } from './node-address.ts';
+import { type ListedMember, type MemberAddress, MAX_MEMBERS, PeerListError } from './peer-list.ts';
+import { type AddressReply, encodeAddressReply, type PeerRequest } from './peer-requests.ts';
+import { membersWithAddresses } from './topology-members.ts';
+
+/**
+ * Retry interval for members that have not answered. Members that have answered are polled
+ * by `ClockSkewMonitor` instead.
+ */
+const RETRY_INTERVAL_MS = 1000;
+
+const ADDRESSES_FILE = 'cluster/addresses';
+const MAX_BYTES = MAX_MEMBERS * 1024;
+
+export interface AddressExchangeParts {
+  readonly node: string;
+  /** Returns the latest topology. It is read on every use, because a new member is dialled as soon as it is added. */
+  readonly topology: () => Topology;
+  /** The ring's founding members, as given to this node at startup. */
+  readonly founders: readonly ListedMember[];
+  /**
+   * The address given with `--join`. While any member is unreachable, this node also asks the server at this address
+   * for the members' current addresses. The reply is accepted from whichever ring member is running there.
+   */
+  readonly seed: MemberAddress | undefined;
+  readonly dialer: PeerDialer;
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly log: NodeLog;
+}
+
+export class AddressExchange {
+  /** The node's expiry clock. Set once the node has been created. */
+  wallMs: (() => number) | undefined;
+  readonly #parts: AddressExchangeParts;
+  readonly #addresses: MemberAddresses;
+  #topology: Topology;
+  #members: readonly ListedMember[];
+  readonly #end = new AbortController();
+  /** The names of the members that did not respond to the most recent address request. */
+  readonly #missing = new Set<string>();
+  /**
+   * The names of the members for which an address request is being retried. The empty string stands for the node at the
+   * address given with `--join`.
+   */
+  readonly #retrying = new Set<string>();
+  #isAnnouncing = false;
+  #timer: Timer | undefined;
+  #saved: Promise<void> = Promise.resolve();
+
+  constructor(parts: AddressExchangeParts) {
+    const { node, founders, disk, log, clock } = parts;
+    const moves = readAddressChanges(disk);
+    if (moves === undefined) log.emit('addresses-not-kept', { error: 'the file is damaged' });
+    this.#parts = parts;
+    this.#topology = parts.topology();
+    this.#members = membersWithAddresses(this.#topology, founders);
+    this.#addresses = new MemberAddresses(node, this.#members, moves ?? [], clock.monotonicMs());
+    // Also try the addresses in the configured member list. An operator may have edited that list, so its addresses can
+    // be newer than those in the topology.
+    for (const listed of founders) this.#addresses.recordHint(listed.node, listed);
+    for (const name of this.others) this.#missing.add(name);
+    setMaxListeners(0, this.#end.signal);
+  }
+
+  get addresses(): MemberAddresses {
+    this.updateMembers();
+    return this.#addresses;
+  }
+
+  /** The members, with the addresses at which they joined. */
+  get members(): readonly ListedMember[] {
+    this.updateMembers();
+    return this.#members;
+  }
+
+  get others(): readonly string[] {
+    return this.members.map(({ node }) => node).filter((name) => name !== this.#parts.node);
+  }
+
+  /**
+   * Updates the member list from the latest topology, and contacts new members immediately. A new member that has been
+   * waiting to be added learns of its addition only when another member contacts it.
+   */
+  updateMembers(): void {
+    const { node: own, founders, clock } = this.#parts;
+    const [before, topology] = [this.#topology, this.#parts.topology()];
+    if (topology === before) return;
+    this.#topology = topology;
+    const stayed = topology.members.filter(({ actor }) => before.members.some((one) => one.actor === actor));
+    const stays = (name: string): boolean => stayed.some(({ id }) => id === name);
+    // Update the tracked members in two steps: first remove those that left, then add the new ones. A new node that
+    // reuses a removed node's name then does not inherit that node's addresses.
+    this.#addresses.setMembers(
+      this.#members.filter(({ node }) => stays(node)),
+      clock.monotonicMs(),
+    );
+    this.#members = membersWithAddresses(topology, founders);
+    this.#addresses.setMembers(this.#members, clock.monotonicMs());
+    for (const name of this.#missing) if (!stays(name)) this.#missing.delete(name);
+    for (const { node } of this.#members) if (!stays(node) && node !== own) void this.query(node);
+  }
+
+  /**
+   * Sends `address`, this node's own address, to all other members. Retries every second for the members that have not
+   * responded.
+   */
+  announce(address: MemberAddress): void {
+    const { node, clock } = this.#parts;
+    this.addresses.recordAnnounced(node, address, clock.monotonicMs());
+    this.#isAnnouncing = true;
+    this.#timer?.cancel();
+    for (const other of this.others) void this.query(other);
+    this.#retryLater();
+  }
+
+  /** Tries each candidate address of the member. Returns `undefined` if it responds at none. */
+  async query(node: string): Promise<AddressReply | undefined> {
+    for (const address of this.addresses.candidates(node)) {
+      const presence = await this.queryAt(address, node);
+      if (presence !== undefined) return presence;
+    }
+    if (this.others.includes(node)) this.#missing.add(node);
+    return undefined;
+  }
+
+  /**
+   * Sends an address request to `address`. Returns the reply if it comes from a member of this ring, and
+   * otherwise `undefined`. If a name is given, the member must have it.
+   */
+  async queryAt(address: MemberAddress, expectedNode?: string): Promise<AddressReply | undefined> {
+    const { node: own, dialer } = this.#parts;
+    const { clusterId } = this.#topology;
+    const { signal } = this.#end;
+    const told = this.#isAnnouncing ? this.addresses.of(own) : undefined;
+    const question = { kind: 'roll-call', clusterId, ...(told && { address: told }) } as const;
+    const presence = await requestAddresses(dialer, {
+      address,
+      question,
+      signal,
+      ...(expectedNode !== undefined && { node: expectedNode }),
+    });
+    if (signal.aborted || presence?.clusterId !== clusterId || presence.node !== (expectedNode ?? presence.node))
+      return undefined;
+    for (const [node, place] of presence.places) {
+      if (node === presence.node) this.#recordAddress(node, place);
+      else this.addresses.recordHint(node, place);
+    }
+    if (told !== undefined) this.#missing.delete(presence.node);
+    return presence;
+  }
+
+  /** Replies to an address request of the authenticated peer `from`. Returns `undefined` if it is for another ring. */
+  answer(from: string, { clusterId, address }: Extract<PeerRequest, { kind: 'roll-call' }>): string | undefined {
+    if (clusterId !== this.#topology.clusterId) return undefined;
+    if (address !== undefined) this.#recordAddress(from, address);
+    const places = new Map(Object.entries(this.addresses.all));
+    return encodeAddressReply({ clusterId, processId: pid, places, ...(this.wallMs && { timeMs: this.wallMs() }) });
+  }
+
+  /**
+   * Stops sending address requests to other members. Resolves when all pending writes of their addresses to disk have
+   * finished.
+   */
+  async close(): Promise<void> {
+    this.#end.abort();
+    this.#timer?.cancel();
+    await this.#saved;
+  }
+
+  #recordAddress(node: string, address: MemberAddress): void {
+    const { node: own, clock, log } = this.#parts;
+    if (node === own || this.#end.signal.aborted || !this.addresses.recordAnnounced(node, address, clock.monotonicMs()))
+      return;
+    log.emit('peer-moved', { peer: node, address: addressText(address) });
+    this.#saved = this.#saved.then(() => this.#save());
+  }
+
+  async #save(): Promise<void> {
+    try {
+      await writeAddressChanges(this.#parts.disk, this.addresses.addressChanges);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#parts.log.emit('addresses-not-kept', { error: error.message });
+    }
+  }
+
+  #retryLater(): void {
+    const { clock, seed } = this.#parts;
+    this.#timer = clock.setTimer(RETRY_INTERVAL_MS, () => {
+      this.#retryLater();
+      for (const node of this.#missing) this.#retry(node, () => this.query(node));
+      if (seed !== undefined && this.#missing.size > 0) this.#retry('', () => this.queryAt(seed));
+    });
+  }
+
+  #retry(name: string, query: () => Promise<unknown>): void {
+    if (this.#retrying.has(name)) return;
+    this.#retrying.add(name);
+    void query().finally(() => this.#retrying.delete(name));
+  }
+}
+
+/**
+ * Reads the stored addresses of members whose address has changed (`docs/internals/formats/addresses.md`). Returns
+ * `undefined` if the file is damaged. The node can still start in that case, because the members announce their
+ * addresses again.
+ */
+export function readAddressChanges(disk: Disk): readonly AddressChange[] | undefined {
+  const text = readSmallText(disk, ADDRESSES_FILE, MAX_BYTES);
+  if (text === undefined) return [];
+  try {
+    const moves = [...text.matchAll(/^moved (\S+) (\S+) (\S+)$/gm)].map(([, node = '', listed = '', now = '']) => ({
+      node,
+      listed: parseAddress(listed),
+      now: parseAddress(now),
+    }));
+    return textOf(moves) === text ? moves : undefined;
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return undefined;
+  }
+}
+
+/** Resolves when the file is durable. */
+export function writeAddressChanges(disk: Disk, moves: readonly AddressChange[]): Promise<void> {
+  return replaceSmallFile(disk, ADDRESSES_FILE, asciiBytes(textOf(moves)));
+}
+
+function textOf(moves: readonly AddressChange[]): string {
+  const lines = moves.map(({ node, listed, now }) => `moved ${node} ${addressText(listed)} ${addressText(now)}\n`);
+  return withChecksum(`torc addresses 1\n${lines.join('')}`);
+}

@@ -1,0 +1,109 @@
+/**
+ * Sends one of the requests defined in `peer-requests.ts` to another node's peer port. Older releases respond only on
+ * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
+ */
+import { FEATURES } from '@torc/base/ports/transport';
+import { askServer, AskError } from '../net/ask-server.ts';
+import type { Endpoint } from '../net/endpoint.ts';
+import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { JoinRefusal, parsePeerPortRefusal } from './join-answer.ts';
+import { isPort } from './node-address.ts';
+import { type ListedMember, type MemberAddress, memberText } from './peer-list.ts';
+import { parseAddressReply, type AddressReply, addressReplyFromStatus, type PeerRequest } from './peer-requests.ts';
+
+export const REQUEST_TIMEOUT_MS = 3000;
+
+export interface MemberRequest {
+  readonly address: MemberAddress;
+  /** The expected member name. If omitted, any member is accepted. */
+  readonly node?: string;
+  readonly question: PeerRequest;
+  readonly signal: AbortSignal;
+}
+
+/** Sends an address request to a member, and returns the reply. Returns `undefined` if no node responds. */
+export async function requestAddresses(
+  dialer: PeerDialer,
+  { address: { host, peerPort, respPort }, node, question, signal }: MemberRequest,
+): Promise<(AddressReply & { readonly node: string }) | undefined> {
+  try {
+    const place = { host, port: peerPort, ...(node !== undefined && { node }) };
+    const reply = await withRequestTimeout(signal, (limit) => dialer.ask(place, JSON.stringify(question), limit));
+    const presence = parseAddressReply(reply.answer);
+    return presence && { ...presence, node: reply.node };
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    if (error.failure !== 'cut' || !dialer.credentials.methods.includes('none')) return undefined;
+  }
+  try {
+    return addressReplyFromStatus(
+      await askServer({ host, port: respPort }, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS }),
+    );
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Sends a join request to another node's client port or peer port, and returns the reply. If `own.freeBytes` is set,
+ * the request also asks to add this node as a new member. Rejects with an `AskError` or a `JoinRefusal`.
+ */
+export async function sendJoinRequest(
+  dialer: PeerDialer,
+  { host, respPort, peerPort: usualPort }: MemberAddress,
+  own: { readonly member: ListedMember; readonly freeBytes?: number },
+  signal: AbortSignal,
+): Promise<string> {
+  const member = memberText(own.member);
+  const reply = dialer.credentials.methods.includes('none')
+    ? await joinViaClientPort({ host, port: respPort }, member)
+    : '';
+  const toldPort = parsePeerPortRefusal(reply);
+  if (reply !== '' && toldPort === undefined) return reply;
+  const port = toldPort ?? usualPort;
+  if (!isPort(port))
+    throw new AskError(
+      `the default peer port of ${host} (${respPort} + 10,000) is out of range: use host:port@peer-port`,
+    );
+  try {
+    const question = JSON.stringify({ ...own, kind: 'join', member, features: FEATURES } satisfies PeerRequest);
+    return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    if (error.failure !== 'not-a-member') throw new AskError(error.message);
+    throw new JoinRefusal(
+      'refused',
+      `${host}:${respPort} runs a release that cannot add members: upgrade the ring first`,
+    );
+  }
+}
+
+/** Sends TORC.JOIN to the client port. Returns the reply, or an empty string if the port requires a password or TLS. */
+async function joinViaClientPort(endpoint: Endpoint, member: string): Promise<string> {
+  try {
+    const reply = await askServer(endpoint, ['TORC.JOIN', member], { waitMs: REQUEST_TIMEOUT_MS });
+    return /^-(NOAUTH|NOPERM) /.test(reply) ? '' : reply;
+  } catch (error) {
+    // If the server accepted the connection and then closed it, assume that the port requires TLS.
+    if (!(error instanceof AskError && error.wasReached)) throw error;
+    return '';
+  }
+}
+
+/**
+ * Runs `work` with a timeout. The signal passed to `work` aborts after `REQUEST_TIMEOUT_MS`, or earlier if `signal`
+ * aborts.
+ */
+export async function withRequestTimeout<T>(signal: AbortSignal, work: (limit: AbortSignal) => Promise<T>): Promise<T> {
+  const limit = new AbortController();
+  const end = (): void => limit.abort();
+  const timer = setTimeout(end, signal.aborted ? 0 : REQUEST_TIMEOUT_MS);
+  signal.addEventListener('abort', end);
+  try {
+    return await work(limit.signal);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', end);
+  }
+}

@@ -1,6 +1,0 @@
-import type { ChangeStatus } from '@torc/node/admin/change-results';
-
-/** Formats a membership change in command-line form, such as `add n4`. */
-export function orderText({ kind, node, replacement, weight }: ChangeStatus): string {
-  return [kind, node, replacement, weight].filter((word) => word !== null).join(' ');
-}

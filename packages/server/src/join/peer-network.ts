@@ -1,0 +1,220 @@
+/** A ring member's peer networking: its peer port, its credentials and the addresses of the other members. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { assert } from '@torc/base/assert';
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import { enrol, MembershipError, REJOIN_ADVICE, requireNotRemoved } from '@torc/node/membership/enrol';
+import type { RingApi, Topology } from '@torc/node/admin/ring-api';
+import type { Member, Membership } from '@torc/node/member';
+import type { NodePorts } from '@torc/node/compose';
+import { readIdentity } from '@torc/node/membership/identity-file';
+import type { NodeLog } from '../log/node-log.ts';
+import { peerRefusalLogger } from '../log/peer-refusals.ts';
+import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
+import { PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
+import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
+import { joinReply } from './join-answer.ts';
+import { addressText } from './node-address.ts';
+import { type AddressOptions, ownAddress, type OwnAddress } from './own-address.ts';
+import {
+  type ListedMember,
+  type MemberAddress,
+  PeerListError,
+  randomClusterId,
+  type RingSettings,
+} from './peer-list.ts';
+import { parsePeerRequest } from './peer-requests.ts';
+import { RingChanges } from './ring-changes.ts';
+import { RingSelector } from './ring-selector.ts';
+import { AddressExchange } from './address-exchange.ts';
+
+export { MembershipError, REJOIN_ADVICE, requireNotRemoved };
+export { SupersededError } from '@torc/node/membership/stale-disk-check';
+
+/**
+ * Timeout of each request in the startup check for a second process running as this member. It is short, so that an
+ * unreachable peer does not delay the start.
+ */
+const TIMEOUT_MS = 1000;
+
+export interface PeerSettings extends RingSettings {
+  readonly node: string;
+  /**
+   * The members with which the ring was created, as returned by `parsePeerList`. Members that were added later are not
+   * listed here; they are recorded in the ring's topology.
+   */
+  readonly members: readonly ListedMember[];
+  /** Whether this node may create a new cluster if its data directory has never been used. */
+  readonly mayFound: boolean;
+  /** Whether this node is the ring's only founder. It may then keep the data that it stored as a standalone node. */
+  readonly isSoleFounder?: boolean;
+  /**
+   * This node's address, derived from its settings. Set for a node that bootstrapped or joined the ring. If omitted,
+   * the address is taken from the member list.
+   */
+  readonly address?: OwnAddress;
+  /** The address of the existing node that was given with `--join`. */
+  readonly seed?: MemberAddress;
+  /** The ring that this node's peers were found to run, from `TorcServer.needsRestart`. */
+  readonly foundClusterId?: string;
+}
+
+export function resolveOwnAddress({ members, node, address }: PeerSettings, options: AddressOptions): OwnAddress {
+  const own = members.find((listed) => listed.node === node);
+  if (own === undefined) throw new PeerListError(`the member list does not include this node, ${node}`);
+  return address ?? ownAddress(options, own);
+}
+
+/** Returns the id of the ring that a data directory belongs to. Returns `undefined` if it is new or unreadable. */
+export function readClusterId(disk: Disk): string | undefined {
+  try {
+    return readIdentity(disk)?.clusterId;
+  } catch (error) {
+    if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    return undefined;
+  }
+}
+
+/** Manages a member's peer port and outgoing peer requests, from binding the port until shutdown. */
+export class PeerNetwork {
+  readonly port: PeerPort;
+  readonly node: string;
+  readonly own: OwnAddress;
+  readonly choice: RingSelector;
+  readonly #peering: PeerSettings;
+  readonly #dialer: PeerDialer;
+  readonly #log: NodeLog;
+  readonly #refused: ReturnType<typeof peerRefusalLogger>;
+  #addressExchange: AddressExchange | undefined;
+  /** The running node and its handler for membership changes. Undefined until `serve` is called. */
+  #serving: { readonly member: Member; readonly changes: RingChanges } | undefined;
+
+  constructor(peering: PeerSettings, own: OwnAddress, credentials: PeerCredentials, log: NodeLog) {
+    const { node } = peering;
+    this.#peering = peering;
+    this.node = node;
+    this.own = own;
+    this.#dialer = new PeerDialer(node, credentials);
+    this.choice = new RingSelector(peering, this.#dialer);
+    this.#log = log;
+    this.#refused = peerRefusalLogger(log, () => performance.now());
+    this.port = new PeerPort(
+      { host: own.bind, port: own.peerPort },
+      { node, credentials, refused: this.#onAuthFailure },
+    );
+  }
+
+  /**
+   * Records this node's ring membership in a new data directory, or verifies the membership stored in an existing one.
+   * Rejects if the directory belongs to another node, or if this member is already running elsewhere.
+   */
+  async enrol({ clock, disk }: NodePorts): Promise<Membership> {
+    const { members: founders, node, isSoleFounder, seed } = this.#peering;
+    // The cluster id is normally a hash of the member list, so that all founding members compute the same id. A node
+    // that founds a ring alone uses a random id instead. With the hash, a different ring founded later at the same
+    // address would get the same id.
+    const soleFounder = isSoleFounder === true && { keepsData: true, clusterId: randomClusterId() };
+    const { identity, topology } = await enrol(disk, { ...(await this.choice.choose(disk)), ...soleFounder });
+    const [port, dialer, log] = [this.port, this.#dialer, this.#log];
+    const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
+    const addressExchange = new AddressExchange({ node, topology: newest, founders, seed, dialer, clock, disk, log });
+    this.#addressExchange = addressExchange;
+    await requireNoDuplicate(addressExchange, node, this.own.advertised);
+    addressExchange.announce(this.own.advertised);
+    port.authenticator.onRequest = (from, line) => this.#answer(from, line);
+    const book = (name: string): PeerEndpoint | undefined => {
+      const address = addressExchange.addresses.of(name);
+      return address && { host: address.host, port: address.peerPort, node: name };
+    };
+    const parts = {
+      clock,
+      address: node,
+      port,
+      book,
+      dialer,
+      refused: this.#refused,
+      onAuthFailure: this.#onAuthFailure,
+    };
+    return { ...identity, topology, transport: (own) => tcpTransport({ ...parts, identity: own }) };
+  }
+
+  /** Starts tracking membership changes in the node's topology, and starts handling join requests. */
+  serve(
+    member: Member,
+    ring: RingApi,
+    mayJoin: (node: string) => boolean,
+  ): { readonly addressExchange: AddressExchange; readonly changes: RingChanges } {
+    const addressExchange = this.#addressExchange;
+    assert(addressExchange !== undefined, 'a member is enrolled before it serves');
+    const changes = new RingChanges({
+      ring,
+      view: member.ring,
+      addressExchange,
+      dialer: this.#dialer,
+      founders: this.#peering.members,
+      mayJoin,
+    });
+    this.#serving = { member, changes };
+    addressExchange.wallMs = () => member.node.wallMs();
+    member.ring.onChange(() => addressExchange.updateMembers());
+    return { addressExchange, changes };
+  }
+
+  announce(address: MemberAddress): void {
+    this.#addressExchange?.announce(address);
+  }
+
+  /**
+   * Stops exchanging addresses with other members, and resolves when no more writes to the directory are pending. The
+   * port stays open until the node's transport closes it.
+   */
+  async stopRequests(): Promise<void> {
+    this.choice.close();
+    await this.#addressExchange?.close();
+  }
+
+  #answer(from: string, line: string): string | undefined | Promise<string> {
+    const question = parsePeerRequest(line);
+    if (question?.kind === 'roll-call') {
+      // Only a running member sends its address. A new node sends none when it asks which ring is running.
+      if (question.address !== undefined) this.choice.noteRunning(question.clusterId);
+      return this.#addressExchange?.answer(from, question);
+    }
+    const changes = this.#serving?.changes;
+    if (question?.kind !== 'join' || changes === undefined) return undefined;
+    return joinReply((asker) => changes.admit(asker, question.freeBytes, question), question.member, from);
+  }
+
+  readonly #onAuthFailure = (node: string, why: string): void => this.#refused({ node }, why);
+}
+
+/**
+ * Throws a `MembershipError` if this member is already running elsewhere, for example from a copy of its directory.
+ * Both processes would write under the same node id, and mistake each other's writes for their own. Before announcing
+ * its address, this node asks the other members for the address that they have on record for it, and checks whether a
+ * node with its name responds there.
+ *
+ * The check misses a duplicate process that is paused, unreachable or starting at the same moment, or whose address no
+ * running member knows. In that case the older of the two processes stops at its next peer handshake
+ * (`@torc/node/membership/stale-disk-check`).
+ */
+async function requireNoDuplicate(addressExchange: AddressExchange, node: string, own: MemberAddress): Promise<void> {
+  const others = Object.entries(addressExchange.addresses.all).filter(([name]) => name !== node);
+  await withTimeout(Promise.all(others.map(([name, address]) => addressExchange.queryAt(address, name))));
+  const elsewhere = addressExchange.addresses
+    .candidates(node)
+    .filter((place) => addressText(place) !== addressText(own));
+  const calls = elsewhere.map(async (place) => {
+    const duplicate = await addressExchange.queryAt(place, node);
+    if (duplicate === undefined) return;
+    const where = addressText(place).replace(/@\d+$/, '');
+    throw new MembershipError(
+      `${node} is already running at ${where} as process ${duplicate.processId}: stop that process first. Two nodes with the same name would lose writes`,
+    );
+  });
+  await withTimeout(Promise.all(calls));
+}
+
+async function withTimeout(work: Promise<unknown>): Promise<void> {
+  await Promise.race([work, sleep(TIMEOUT_MS, undefined, { ref: false })]);
+}

@@ -1,0 +1,135 @@
+/**
+ * Requests that nodes exchange outside the transport, as JSON lines on the peer port: to join, to describe a standby
+ * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
+ */
+import { FEATURES } from '@torc/base/ports/transport';
+import { normalizeHost, isWildcard } from '../net/endpoint.ts';
+import { isPort } from './node-address.ts';
+import {
+  type ListedMember,
+  type MemberAddress,
+  memberText,
+  MAX_MEMBERS,
+  parseMember,
+  PeerListError,
+} from './peer-list.ts';
+
+export interface ReleaseFeatures {
+  /** The features that the node will announce in its handshakes. Release 0.1 sends none. */
+  readonly features?: readonly string[];
+}
+
+export type PeerRequest =
+  /** `freeBytes` is the sender's free disk space. It is set if the sender wants to be added as a new member. */
+  | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & ReleaseFeatures)
+  /** Sent to a node that is not in a ring yet. The reply is a `JoinCandidate`. */
+  | { readonly kind: 'describe' }
+  /**
+   * A request for the member addresses that the receiver knows. `address` announces the sender's own address. The
+   * sender omits it when it is only checking whether another process is already running under its name.
+   */
+  | { readonly kind: 'roll-call'; readonly clusterId: string; readonly address?: MemberAddress };
+
+/** The reply to a `roll-call` request, with which members exchange addresses and clock readings. */
+export interface AddressReply {
+  readonly clusterId: string;
+  readonly processId: number;
+  /**
+   * The responding node's current time, from the clock that it uses for key expiry. Absent while the node is
+   * recovering.
+   */
+  readonly timeMs?: number;
+  /** The addresses of all members according to the responding node, including its own. */
+  readonly places: ReadonlyMap<string, MemberAddress>;
+}
+
+/** Describes a node that is waiting to be added to a ring: its entry for the member list, and its free disk space. */
+export interface JoinCandidate extends ReleaseFeatures {
+  readonly member: ListedMember;
+  readonly freeBytes: number;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns `undefined` for an invalid line. Unknown fields are ignored, so that later releases can add fields. */
+export function parsePeerRequest(line: string): PeerRequest | undefined {
+  const { kind, member, freeBytes, features, clusterId, address: told } = fieldsOf(jsonOf(line));
+  if (kind === 'describe') return { kind };
+  if (kind === 'join' && typeof member === 'string')
+    return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...releaseOf(features) };
+  if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;
+  const address = addressOf(told);
+  return { kind, clusterId, ...(address && { address }) };
+}
+
+export function encodeCandidate({ member, freeBytes, features = FEATURES }: JoinCandidate): string {
+  return JSON.stringify({ member: memberText(member), freeBytes, features });
+}
+
+export function parseCandidate(line: string): JoinCandidate | undefined {
+  const { member, freeBytes, features } = fieldsOf(jsonOf(line));
+  if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
+  try {
+    return { member: parseMember(member), freeBytes, ...releaseOf(features) };
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return undefined;
+  }
+}
+
+export function encodeAddressReply({ places, ...rest }: AddressReply): string {
+  return JSON.stringify({ ...rest, places: Object.fromEntries(places) });
+}
+
+export function parseAddressReply(line: string): AddressReply | undefined {
+  return addressReplyOf(fieldsOf(jsonOf(line)));
+}
+
+/**
+ * Extracts a node's name, clock reading and known member addresses from its `TORC.STATUS` output. This is the fallback
+ * for older releases, which do not answer the dedicated address request (`roll-call`).
+ */
+export function addressReplyFromStatus(text: string): (AddressReply & { readonly node: string }) | undefined {
+  const status = fieldsOf(jsonOf(text));
+  const { node, clusterId } = fieldsOf(status['ring']);
+  const presence = addressReplyOf({ ...status, clusterId });
+  return presence && typeof node === 'string' ? { ...presence, node } : undefined;
+}
+
+function addressReplyOf({ clusterId, processId, timeMs, places }: Fields): AddressReply | undefined {
+  if (typeof clusterId !== 'string' || typeof processId !== 'number') return undefined;
+  const entries = Object.entries(fieldsOf(places)).flatMap(([node, told]) => {
+    const address = addressOf(told);
+    return address === undefined ? [] : [[node, address] as const];
+  });
+  const time = Number.isSafeInteger(timeMs) ? { timeMs: timeMs as number } : {};
+  return { clusterId, processId, ...time, places: new Map(entries.slice(0, MAX_MEMBERS)) };
+}
+
+function addressOf(value: unknown): MemberAddress | undefined {
+  const { host, respPort, peerPort, tlsPort } = fieldsOf(value);
+  if (typeof host !== 'string' || normalizeHost(host) !== host || isWildcard(host)) return undefined;
+  if (!isPort(respPort) || !isPort(peerPort)) return undefined;
+  return { host, respPort, peerPort, ...(isPort(tlsPort) && { tlsPort }) };
+}
+
+function releaseOf(features: unknown): ReleaseFeatures {
+  return Array.isArray(features) ? { features: features.filter((one) => typeof one === 'string') } : {};
+}
+
+function isSize(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0;
+}
+
+function fieldsOf(value: unknown): Fields {
+  return typeof value === 'object' && value !== null ? (value as Fields) : {};
+}
+
+function jsonOf(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * Logs members that gossip marks down or alive, from the statistics that `NodeStateLogger` polls. Suspicions are too
+ * frequent to log.
+ */
+import type { RingStats } from '@torc/node/admin/ring-api';
+import type { NodeLog } from './node-log.ts';
+import { DebouncedCondition } from './debounced-condition.ts';
+
+export class GossipLogger {
+  readonly #log: Pick<NodeLog, 'emit'>;
+  /** Tracks when each member goes down and comes back, by numeric node id. */
+  readonly #down = new Map<number, DebouncedCondition>();
+  #denials = 0;
+
+  constructor(log: Pick<NodeLog, 'emit'>) {
+    this.#log = log;
+  }
+
+  poll({ gossip: { denials }, members }: Pick<RingStats, 'gossip' | 'members'>, nowMs: number): void {
+    if (denials > this.#denials) this.#log.emit('accusation-denied', { denials });
+    this.#denials = denials;
+    for (const { actor, node: peer, gossip } of members) {
+      if (gossip === undefined) continue;
+      const { accusers, health, silentMs } = gossip;
+      const condition = this.#down.get(actor) ?? new DebouncedCondition();
+      this.#down.set(actor, condition);
+      const down = condition.update(health === 'down', nowMs);
+      if (down === 'began') this.#log.emit('member-down', { peer, accusers: accusers.join(), silentMs });
+      else if (down !== undefined) this.#log.emit('member-alive', { peer, downMs: down });
+    }
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * Logs changes in a node's state, such as unreachable members, a full disk, damage and write throttling. It polls the
+ * statistics behind INFO and the metrics a few times per second, so the node itself needs no logging code. A state that
+ * begins and ends between two polls is not logged.
+ */
+import { CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { RingApi, RingStats } from '@torc/node/admin/ring-api';
+import type { NodeStats } from '@torc/node/node';
+import { MembershipChangeLogger } from './membership-change-logger.ts';
+import { GossipLogger } from './gossip-logger.ts';
+import { ReplicaMoveLogger } from './replica-move-logger.ts';
+import type { NodeLog } from './node-log.ts';
+import { DebouncedCondition } from './debounced-condition.ts';
+
+/**
+ * Interval between polls of the node's state. It is short enough to detect every full disk and member outage, since
+ * those states last at least a second.
+ */
+const POLL_MS = 250;
+
+/**
+ * While the ring is idle, its status is read only once in this many polls. Reading it is expensive when there are many
+ * partitions.
+ */
+const IDLE_POLLS = 4;
+/** The disk must have free space for this long before the recovery is logged. */
+const DISK_RECOVERY_MS = 5000;
+/**
+ * The start of write throttling is logged once the storage engine's write pressure ratio reaches this value. The end of
+ * throttling is logged after writes have been unthrottled for `UNTHROTTLED_MS`.
+ */
+const SLOWED_RATIO = 0.25;
+const UNTHROTTLED_MS = 10_000;
+/** A warning is logged if the node has not connected to all members within this time. */
+const JOIN_MS = 10_000;
+/**
+ * The end of a clock skew is logged only after the clocks have agreed for this long, because a single slow reply can
+ * hide the skew.
+ */
+const AGREE_MS = 30_000;
+/**
+ * A partition without a leader is logged after this long. Shorter periods are normal after a start or a leader failure.
+ */
+const LEADERLESS_MS = 3000;
+/**
+ * The event `sloppy-ended` reports that the node has stopped serving commands without a quorum. It is logged once no
+ * such command has been served for this long.
+ */
+const SLOPPY_MS = 5000;
+
+export interface WatchedNode {
+  figures(): Pick<NodeStats, 'engine'>;
+  clockAheadMs(): number;
+}
+
+export type WatchedRing = Pick<RingApi, 'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus'>;
+
+export class NodeStateLogger {
+  readonly #clock: Clock;
+  readonly #log: NodeLog;
+  readonly #node: WatchedNode;
+  readonly #ring: WatchedRing | undefined;
+  readonly #beganMs: number;
+  #timer: Timer | undefined;
+  #isJoined = false;
+  /** The number of consecutive polls that found the ring idle. */
+  #idlePolls = 0;
+  #hasWarnedNotJoined = false;
+  #recoveryStatus: RingStats['recoveryStatus'] | undefined;
+  readonly #rebuilding = new DebouncedCondition();
+  readonly #leaderless = new DebouncedCondition();
+  /** The start of the current leaderless period, or `undefined` if all partitions have leaders. */
+  #leaderlessFromMs: number | undefined;
+  /** Tracks when each member goes down and comes back. Members that have never been reached are not included. */
+  readonly #peerOutages = new Map<number, DebouncedCondition>();
+  readonly #gossip: GossipLogger;
+  readonly #moves: ReplicaMoveLogger;
+  readonly #changes: MembershipChangeLogger;
+  readonly #full = new DebouncedCondition(DISK_RECOVERY_MS);
+  readonly #throttled = new DebouncedCondition(UNTHROTTLED_MS);
+  readonly #sloppy = new DebouncedCondition(SLOPPY_MS);
+  #sloppyCommands = 0;
+  #differences = 0;
+  #damagedRanges = 0;
+  readonly #setBack = new DebouncedCondition();
+  /** Tracks when each member's clock skew begins and ends, by member name. */
+  readonly #clockSkews = new Map<string, DebouncedCondition>();
+  readonly #clocksAhead: ReadonlyMap<string, number>;
+
+  /** `clocksAhead` maps member names to how far their clocks are ahead, in ms. */
+  constructor(
+    clock: Clock,
+    log: NodeLog,
+    node: WatchedNode,
+    ring: WatchedRing | undefined,
+    clocksAhead: ReadonlyMap<string, number> = new Map(),
+  ) {
+    this.#clocksAhead = clocksAhead;
+    this.#clock = clock;
+    this.#log = log;
+    this.#gossip = new GossipLogger(log);
+    this.#moves = new ReplicaMoveLogger(log);
+    this.#changes = new MembershipChangeLogger(log);
+    this.#node = node;
+    this.#ring = ring;
+    this.#beganMs = clock.monotonicMs();
+  }
+
+  begin(): void {
+    this.poll();
+    this.#timer = this.#clock.setTimer(POLL_MS, () => this.begin());
+  }
+
+  /** Polls immediately. Also called when the state is known to have changed. */
+  poll(): void {
+    this.#pollEngine(this.#node.figures().engine);
+    this.#pollClocks(this.#node.clockAheadMs());
+    if (this.#ring === undefined) return;
+    this.#idlePolls = this.#isJoined && this.#ring.isIdle ? this.#idlePolls + 1 : 0;
+    if (this.#idlePolls === 0 || this.#idlePolls % IDLE_POLLS === 1) this.#pollRing(this.#ring);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #pollEngine({ diskFull, damagedRanges, pressure, frozenMemtables, runs }: NodeStats['engine']): void {
+    const nowMs = this.#clock.monotonicMs();
+    const full = this.#full.update(diskFull, nowMs);
+    if (full === 'began') this.#log.emit('disk-full', {});
+    else if (full !== undefined) this.#log.emit('disk-has-room', { fullMs: full });
+    if (damagedRanges > this.#damagedRanges) this.#log.emit('damage-found', { ranges: damagedRanges });
+    this.#damagedRanges = damagedRanges;
+    const slowed = this.#throttled.update(this.#throttled.isActive ? pressure > 0 : pressure >= SLOWED_RATIO, nowMs);
+    if (slowed === 'began') {
+      this.#log.emit('writes-slowed', { pressure: Number(pressure.toFixed(2)), frozenMemtables, runs });
+    } else if (slowed !== undefined) this.#log.emit('writes-free', { slowedMs: slowed });
+  }
+
+  #pollClocks(aheadMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    const back = this.#setBack.update(aheadMs >= CLOCK_SKEW_WARNING_MS, nowMs);
+    if (back === 'began') this.#log.emit('clock-set-back', { aheadMs });
+    else if (back !== undefined) this.#log.emit('clock-caught-up', { aheadForMs: back });
+    for (const [peer, peerAheadMs] of this.#clocksAhead) {
+      const transition = this.#clockSkews.get(peer) ?? new DebouncedCondition(AGREE_MS);
+      this.#clockSkews.set(peer, transition);
+      const apart = transition.update(Math.abs(peerAheadMs) >= CLOCK_SKEW_WARNING_MS, nowMs);
+      if (apart === 'began') this.#log.emit('clock-differs', { peer, aheadMs: peerAheadMs });
+      else if (apart !== undefined) this.#log.emit('clock-agrees', { peer, differedMs: apart });
+    }
+  }
+
+  #pollRing(ring: WatchedRing): void {
+    const { changes, comparisons, gossip, leaders, members, links, moves, recoveryStatus } = ring.figures();
+    const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
+    for (const actor of open) if (!this.#peerOutages.has(actor)) this.#peerOutages.set(actor, new DebouncedCondition());
+    for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#pollPeer(actor, node, isUp);
+    this.#gossip.poll({ gossip, members }, this.#clock.monotonicMs());
+    this.#moves.poll({ changes, members, moves }, this.#clock.monotonicMs());
+    this.#changes.poll(changes, members);
+    if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
+      this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
+    }
+    this.#recoveryStatus = recoveryStatus;
+    this.#pollLeaders(leaders.leaderless);
+    this.#pollSloppy(leaders);
+    this.#pollComparisons(comparisons, members);
+    this.#pollReplicas(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
+    this.#pollJoining(ring, () =>
+      members.filter(({ actor }) => actor !== ring.actor && !open.has(actor)).map(({ node }) => node),
+    );
+  }
+
+  #pollSloppy({ hints, sloppyCommands }: RingStats['leaders']): void {
+    const transition = this.#sloppy.update(sloppyCommands > this.#sloppyCommands, this.#clock.monotonicMs());
+    this.#sloppyCommands = sloppyCommands;
+    if (transition === 'began') this.#log.emit('sloppy-began', {});
+    else if (transition !== undefined) this.#log.emit('sloppy-ended', { tookMs: transition, hints });
+  }
+
+  #pollComparisons({ differs, last }: RingStats['comparisons'], members: RingStats['members']): void {
+    if (last === undefined || differs === this.#differences) return;
+    const { follower, leaves, partition } = last;
+    const peer = members.find(({ actor }) => actor === follower)?.node ?? String(follower);
+    this.#log.emit('replicas-differ', { comparisons: differs - this.#differences, peer, partition, leaves });
+    this.#differences = differs;
+  }
+
+  #pollReplicas(rebuilding: number): void {
+    const transition = this.#rebuilding.update(rebuilding > 0, this.#clock.monotonicMs());
+    if (transition === 'began') this.#log.emit('seats-filling', { seats: rebuilding });
+    else if (transition !== undefined) this.#log.emit('seats-filled', { tookMs: transition });
+  }
+
+  #pollLeaders(partitions: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#leaderlessFromMs = partitions === 0 ? undefined : (this.#leaderlessFromMs ?? nowMs);
+    const isLasting = this.#leaderlessFromMs !== undefined && nowMs - this.#leaderlessFromMs >= LEADERLESS_MS;
+    const transition = this.#leaderless.update(isLasting, nowMs);
+    if (transition === 'began') this.#log.emit('no-leader', { partitions });
+    else if (transition !== undefined) this.#log.emit('leaders-found', { tookMs: transition });
+  }
+
+  /** Logs when a peer goes down or comes back. A peer that has never been reached is not logged as down. */
+  #pollPeer(actor: number, peer: string, isUp: boolean): void {
+    const down = this.#peerOutages.get(actor)?.update(!isUp, this.#clock.monotonicMs());
+    if (down === 'began') this.#log.emit('peer-lost', { peer });
+    else if (down !== undefined) this.#log.emit('peer-back', { peer, downMs: down });
+  }
+
+  #pollJoining(ring: WatchedRing, missing: () => readonly string[]): void {
+    if (this.#isJoined) return;
+    const tookMs = Math.round(this.#clock.monotonicMs() - this.#beganMs);
+    if (ring.isJoined) {
+      this.#isJoined = true;
+      this.#log.emit('joined', { members: ring.figures().members.length, tookMs });
+    } else if (!this.#hasWarnedNotJoined && tookMs >= JOIN_MS) {
+      this.#hasWarnedNotJoined = true;
+      this.#log.emit('not-joined', { missing: missing().join(), standing: ring.recoveryStatus, waitedMs: tookMs });
+    }
+  }
+}

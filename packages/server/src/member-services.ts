@@ -1,0 +1,149 @@
+/** The parts that a server has only as a ring member: peer connections, member addresses and clock monitoring. */
+import type { RefusedChange } from '@torc/node/admin/change-results';
+import { RingApi } from '@torc/node/admin/ring-api';
+import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
+import { hintPolicyOf } from '@torc/node/hints/hint-policy';
+import type { Member, Membership } from '@torc/node/member';
+import { REPLICATED_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
+import { createAutoscaler } from './autoscale/node-autoscaler.ts';
+import type { MemberChanges } from './join/member-changes.ts';
+import { addressText } from './join/node-address.ts';
+import { hostToAdvertise, ownAddress, type OwnAddress } from './join/own-address.ts';
+import { ownMemberEntry, defaultPeerPort } from './join/own-entry.ts';
+import { ClockSkewMonitor } from './join/clock-skew-monitor.ts';
+import { type MemberAddress, PeerListError } from './join/peer-list.ts';
+import type { PeerSettings, PeerNetwork } from './join/peer-network.ts';
+import type { NodeCredentials } from './node-credentials.ts';
+import { requireSecureBind, UnsafeBindError } from './secure-bind.ts';
+import { ScanScope } from '@torc/commands/routing/scan-scope';
+import type { RingHost } from './admin/ring-host.ts';
+import type { NodeRuntime } from './runtime.ts';
+import type { ServeOptions } from './server.ts';
+import { nodeNameOf } from './tls/certificates.ts';
+
+export class MemberServices {
+  /** Resolves to the id of the ring that the other members run, if this node has enrolled in another. */
+  readonly wrongRingFound: Promise<string>;
+  readonly host: RingHost;
+  readonly changes: MemberChanges;
+  readonly clocks: ClockSkewMonitor;
+  readonly #peers: PeerNetwork;
+  readonly #autoscaler: Autoscaler | undefined;
+  readonly #scanScope: ScanScope | undefined;
+
+  constructor(member: Member, peers: PeerNetwork, runtime: NodeRuntime, options: ServeOptions) {
+    const { log } = runtime;
+    const { clock } = runtime.ports;
+    const { node, router: leaders } = member;
+    const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
+    const ring = new RingApi(member, clock);
+    const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
+    const { addressExchange, changes } = peers.serve(member, ring, mayJoin);
+    node.engine.log.pace.limits = REPLICATED_SYNC_LIMITS;
+    member.ring.onChange(({ members }) => {
+      runtime.peers = members.length - 1;
+    });
+    this.#peers = peers;
+    this.wrongRingFound = new Promise((resolve) => peers.choice.watch(clock, runtime.ports.disk, resolve));
+    this.changes = changes;
+    const seed = addressText(peers.own.advertised);
+    this.#autoscaler =
+      options.autoscale && createAutoscaler(options.autoscale, { clock, log, ring: ring.scaled, seed });
+    this.#scanScope = keyScope === 'node' ? new ScanScope({ leaders, ring }, clock) : undefined;
+    this.host = {
+      ring,
+      autoscaler: this.#autoscaler,
+      placeOf: (name) => addressExchange.addresses.of(name),
+      answerJoin: (asker) => changes.answerJoin(asker),
+      listed: addressExchange.members,
+      leaders,
+      keyScope,
+      scanScope: this.#scanScope,
+      multiOverSlots,
+      redirect,
+    };
+    const ask = async (peer: string): Promise<number | undefined> => (await addressExchange.query(peer))?.timeMs;
+    this.clocks = new ClockSkewMonitor({
+      clock,
+      wallMs: () => node.wallMs(),
+      peers: () => addressExchange.others,
+      ask,
+    });
+  }
+
+  /**
+   * Announces the TLS port to the other members, and starts this member's background tasks. Called once the server is
+   * listening, because the TLS port is not known earlier.
+   */
+  begin(tlsPort: number | undefined): void {
+    if (tlsPort !== undefined) this.#peers.announce(withTlsPort(this.#peers.own, tlsPort));
+    this.clocks.begin();
+    this.#autoscaler?.begin();
+    this.#scanScope?.begin();
+  }
+
+  /** Calls the listener once, with the node's name, when the node has been removed from the ring. */
+  onRemoved(listener: (node: string) => void): void {
+    const { growth } = this.host.ring;
+    let isNotified = false;
+    const look = (): void => {
+      if (isNotified || !growth.isRemoved) return;
+      isNotified = true;
+      listener(this.#peers.node);
+    };
+    growth.onChange(look);
+    look();
+  }
+
+  close(): Promise<void> {
+    this.clocks.close();
+    this.#autoscaler?.close();
+    this.#scanScope?.close();
+    return this.#peers.stopRequests();
+  }
+}
+
+/** Combines the membership stored in the data directory with the server's settings. */
+export function membershipOf(
+  enrolled: Membership,
+  options: ServeOptions,
+  documents: Pick<Membership, 'users' | 'functions'>,
+): Membership {
+  const { withoutMajority, spareAfterMs, version: release } = options;
+  // With `keyScope` set to `node`, a key scan on one node returns only the slots that CLUSTER SLOTS assigns to that
+  // node as master. Clients scan all masters and combine the results. For this to work, the master of a slot must be
+  // the actual leader of the slot's partition. The leader placement policy `spread` is forced for that reason.
+  const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
+  const policies = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
+  return { ...enrolled, ...policies, ...documents, release, hasReports: true };
+}
+
+/** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */
+export function conversionPeerSettings(
+  options: ServeOptions,
+  port: number,
+  { peers: { certificates } }: NodeCredentials,
+): (PeerSettings & { readonly address: OwnAddress }) | RefusedChange {
+  try {
+    const peerPort = options.peerPort ?? defaultPeerPort(port);
+    const address = ownAddress(options, { host: hostToAdvertise(options), respPort: port, peerPort });
+    requireSecureBind(options, { bind: address.bind, port, isMember: true });
+    const node = certificates && nodeNameOf(certificates.value.own);
+    if (certificates !== undefined && node === undefined) {
+      throw new PeerListError('--tls-cluster needs a node certificate: create one with torc cert node');
+    }
+    const own = ownMemberEntry(node === undefined ? {} : { node }, address);
+    return { node: own.node, members: [own], mayFound: true, isSoleFounder: true, address };
+  } catch (error) {
+    if (!(error instanceof PeerListError || error instanceof UnsafeBindError)) throw error;
+    return { refused: 'invalid', message: `restart this node with different settings first: ${error.message}` };
+  }
+}
+
+/**
+ * Returns the advertised address with a TLS port added. If TLS uses the normal client port, the advertised TLS port is
+ * the advertised client port, which may differ from the port that is bound.
+ */
+function withTlsPort({ port, advertised }: OwnAddress, tlsPort: number): MemberAddress {
+  return { ...advertised, tlsPort: tlsPort === port ? advertised.respPort : tlsPort };
+}

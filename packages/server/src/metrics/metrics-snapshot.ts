@@ -1,0 +1,43 @@
+/** The snapshot of statistics that all metrics of one scrape read. */
+import type { DurationHistogram } from '@torc/base/duration-histogram';
+import type { RingApi, RingStats } from '@torc/node/admin/ring-api';
+import type { NodeStats, TorcNode } from '@torc/node/node';
+import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-variable-ids';
+import type { JobCounts } from '../log/job-monitor.ts';
+import type { LogOutput } from '../log/log-output.ts';
+import type { ServerInfo } from '../admin/server-info.ts';
+
+/** The sources of the statistics. */
+export interface MetricSources {
+  readonly node: TorcNode;
+  readonly info: ServerInfo;
+  /** Event loop delays. */
+  readonly lags: DurationHistogram;
+  /** Counters of background jobs, by kind of job. */
+  readonly jobs: ReadonlyMap<string, JobCounts>;
+  readonly logOutput?: LogOutput | undefined;
+  readonly ring?: RingApi | undefined;
+}
+
+export interface MetricsSnapshot extends Pick<MetricSources, 'info' | 'lags' | 'jobs' | 'logOutput'>, NodeStats {
+  readonly isReady: boolean;
+  readonly lastBackupMs: number;
+  readonly ring:
+    | (RingStats & { readonly clusterId: string; readonly node: string; readonly nameOf: (actor: number) => string })
+    | undefined;
+}
+
+export function takeMetricsSnapshot({ node, info, lags, jobs, logOutput, ring }: MetricSources): MetricsSnapshot {
+  const nameOf = (actor: number): string => ring?.nameOf(actor) ?? '';
+  const member = ring && { ...ring.figures(), clusterId: ring.clusterId, node: nameOf(ring.actor), nameOf };
+  const lastBackupMs = node.engine.state(STATE_LAST_BACKUP_MS);
+  return { ...node.figures(), info, lags, jobs, logOutput, lastBackupMs, isReady: isReady(ring), ring: member };
+}
+
+/**
+ * Whether the node is ready for clients. A member stays ready when another member fails, because it can still serve
+ * some commands. If it reported otherwise, a load balancer would stop using the healthy nodes too.
+ */
+export function isReady(ring: Pick<RingApi, 'isReady'> | undefined): boolean {
+  return ring === undefined || ring.isReady;
+}

@@ -1,0 +1,40 @@
+/**
+ * Closes a deadlocked connection: its input buffer is full, and the client reads no replies. A client that keeps
+ * reading, however slowly, is not affected.
+ */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+
+/** How long a client whose input buffer is full may go without reading a reply. */
+const STALL_MS = 30_000;
+
+interface StallHost<C> {
+  readonly clock: Clock;
+  /** Called when the client has read nothing for `STALL_MS`. Closes the connection. */
+  stalled(connection: C): void;
+}
+
+export class StallDetector<C extends { readonly unsentBytes: number }> {
+  readonly #host: StallHost<C>;
+  readonly #connection: C;
+  #timer: Timer | undefined;
+
+  constructor(host: StallHost<C>, connection: C) {
+    this.#host = host;
+    this.#connection = connection;
+  }
+
+  begin(): void {
+    if (this.#timer !== undefined) return;
+    const before = this.#connection.unsentBytes;
+    this.#timer = this.#host.clock.setTimer(STALL_MS, () => {
+      this.#timer = undefined;
+      if (this.#connection.unsentBytes < before) this.begin();
+      else this.#host.stalled(this.#connection);
+    });
+  }
+
+  end(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+}

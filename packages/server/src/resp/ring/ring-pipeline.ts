@@ -1,0 +1,321 @@
+/**
+ * Manages the commands of one connection that involve other nodes: starts them, keeps their replies in order, and
+ * decides when the next command has to wait.
+ */
+import type { ByteRange } from '@torc/base/byte-range';
+import type { CommandArgs } from '@torc/commands/args';
+import type { CallerSnapshot, Command, ReplySink } from '@torc/commands/command';
+import { leadershipLostError } from '@torc/commands/errors';
+import {
+  renderError,
+  asRenderer,
+  withHeldBytes,
+  withMessages,
+  type ReplyRenderer,
+  renderException,
+} from '@torc/commands/render';
+import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
+import { singleRangeIdOf, forward, type Redirect } from '@torc/commands/routing/forward';
+import { hasSeveralKeys, keyHashes } from '@torc/commands/table/keys';
+import { includesAll, type KeyHashes } from '@torc/node/key-hashes';
+import type { RoutedRequest } from '@torc/node/request';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { FinishSample } from '../../admin/heat/command-sampler.ts';
+import type { RingHost } from '../../admin/ring-host.ts';
+import type { AdminCall } from '../../admin/server-info.ts';
+import { DrainRedirector } from './drain-redirector.ts';
+import { ReplyQueue, ReplySlot } from './reply-queue.ts';
+import { movedReply } from './redirect.ts';
+
+/** Maximum size of the arguments of a command that counts as small. */
+const SMALL_BYTES: number = 64 * 1024;
+
+export interface RingPipelineListener {
+  /** Adds `more` to the count of commands that are waiting for other nodes. `more` is negative when commands finish. */
+  underWay(more: number): void;
+  /**
+   * Notifies the connection that a reply has arrived from another node. Called only if that reply is the next one to be
+   * sent, if it takes significant memory, or if another command is waiting to start.
+   */
+  answered(): void;
+  /** Called when a queued reply has been written into the connection's buffer. */
+  readonly written: (isRead: boolean) => void;
+  /** Called when replies that have just been written have left messages in the session's outbox. */
+  published(): void;
+}
+
+/** The place in the reply order of a command that is waiting for other nodes. */
+class PendingSlot extends ReplySlot implements ReplySink {
+  readonly command: Command;
+  /** Set if the command was sampled for hot key statistics. */
+  endSample: FinishSample | undefined = undefined;
+  /** The request that the command must follow, until it has its own. */
+  previous: RoutedRequest | undefined = undefined;
+  /** The request that carries the whole command, if there is one. */
+  request: RoutedRequest | undefined = undefined;
+  readonly #pipeline: RingPipeline;
+
+  constructor(line: RingPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
+    super();
+    this.#pipeline = line;
+    this.command = command;
+    this.keys = keys;
+    this.isRead = command.isRead;
+    this.isBarrier = isBarrier;
+  }
+
+  /** A second request of the command, such as a script with its source, takes the place of the first. */
+  order(request: RoutedRequest): void {
+    const previous = this.request ?? this.previous;
+    this.previous = undefined;
+    if (previous !== undefined && (!previous.isFinished || previous.next !== undefined)) {
+      request.follow(previous, this.#pipeline.timeoutMs);
+    }
+    // In an unsharded database, a script may use keys that it does not declare.
+    if (!this.isUnsharded || this.command.script === undefined) request.keys = this.keys;
+    this.request = request;
+  }
+
+  settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
+    this.#pipeline.onForwarded(this, reply, tookUs, caller);
+  }
+}
+
+export class RingPipeline {
+  /** Whether the connection's next command cannot start until an earlier command has finished. */
+  isWaiting = false;
+  /** Whether any reply is outstanding. */
+  any = false;
+  /** Whether the next command is pipelined, meaning that the client sent it together with the previous command. */
+  isPipelined = false;
+  readonly departure: DrainRedirector;
+  readonly #call: AdminCall;
+  readonly #listener: RingPipelineListener;
+  readonly #replies: ReplyQueue;
+  /** The pending request that the current command follows. */
+  #previous: RoutedRequest | undefined = undefined;
+  /** The pending command for which the current command waits. */
+  #awaited: ReplySlot | undefined = undefined;
+  readonly redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
+
+  constructor(call: AdminCall, listener: RingPipelineListener) {
+    this.departure = new DrainRedirector(call.ringHost);
+    this.#call = call;
+    this.#listener = listener;
+    this.#replies = new ReplyQueue(listener.written);
+  }
+
+  /**
+   * Whether the connection is partway through the replies to a pipeline. This is the case if the next reply belongs to
+   * a pipelined command and has not arrived from its partition leader yet.
+   */
+  get isMidPipeline(): boolean {
+    const { next } = this.#replies;
+    return next !== undefined && next.isPipelined && next.reply === undefined;
+  }
+
+  /**
+   * Whether the connection's next command must wait, whatever command it is. That is the case if too many commands are
+   * in progress, one that affects all keys, or the one for which it already waits.
+   */
+  mustWait(): boolean {
+    if (this.#awaited?.reply !== undefined) this.#awaited = undefined;
+    if (this.#awaited !== undefined || this.#replies.isFull || this.#replies.hasBarrier) this.isWaiting = true;
+    return this.isWaiting;
+  }
+
+  /**
+   * Whether this command must wait for earlier commands of the connection that are still in progress. It must if it
+   * runs only after all earlier ones, or if it conflicts with one whose request it cannot follow.
+   */
+  mustWaitForEarlier(command: Command): boolean {
+    const { args, db } = this.#call;
+    this.#previous = undefined;
+    if (!this.#replies.any) return false;
+    this.isWaiting = command.blocking !== undefined || command.comesAfterAll?.(args) === true;
+    if (this.isWaiting || !this.isRouted(command)) return this.isWaiting;
+    const keys = keyHashes(command, args, db);
+    const earlier = this.#replies.lastConflict(keys, isUnshardedDatabase(this.#call, db));
+    if (!(earlier instanceof PendingSlot)) return false;
+    this.isWaiting = !this.#mayFollow(earlier, command, keys);
+    if (this.isWaiting) this.#awaited = earlier;
+    else this.#previous = earlier.request;
+    return this.isWaiting;
+  }
+
+  /** Whether the command just given to `mustWaitForEarlier` follows a pending request, so that it must be routed. */
+  get followsPending(): boolean {
+    return this.any && this.#previous !== undefined;
+  }
+
+  /** @internal */
+  get timeoutMs(): number {
+    return this.#call.ringHost?.ring.options.deadlineMs ?? 0;
+  }
+
+  /** Whether following the last conflicting command also puts this command after all others that conflict with it. */
+  #mayFollow(earlier: PendingSlot, command: Command, keys: KeyHashes): boolean {
+    const call = this.#call;
+    const { request } = earlier;
+    if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
+    if (!earlier.isUnsharded && !includesAll(earlier.keys, keys)) return false;
+    // The hash ranges also differ if the database's layout has changed since the earlier command.
+    return isForwarded(call, command) && singleRangeIdOf(call, call.ringHost, command) === request.rangeId;
+  }
+
+  /** Whether the command involves other nodes, so that its reply is asynchronous. */
+  isRouted(command: Command): boolean {
+    return this.#call.ringHost !== undefined && (command.onRing !== undefined || isForwarded(this.#call, command));
+  }
+
+  /**
+   * Whether the current command has a single key, is forwarded to a partition leader, and cannot specify its own
+   * consistency level. The number of keys is taken from the current arguments, because some commands accept one key or
+   * several.
+   */
+  isSimple(command: Command): boolean {
+    if (command.keys[0] === 0 || command.optionsAt !== undefined) return false;
+    return isForwarded(this.#call, command) && !hasSeveralKeys(command, this.#call.args);
+  }
+
+  /** Starts a command that involves other nodes, and reserves its place in the reply order. */
+  start(command: Command): void {
+    const call = this.#call;
+    const { ringHost: host, server, session } = call;
+    if (host === undefined) return;
+    const keys = keyHashes(command, call.args, call.db);
+    const slot = new PendingSlot(this, command, keys, command.comesAfterAll?.(call.args) === true);
+    slot.isUnsharded = isUnshardedDatabase(call, call.db);
+    slot.isSmall = isSmall(command, call.args);
+    slot.follows = this.followsPending;
+    if (slot.follows) slot.previous = this.#previous;
+    this.#previous = undefined;
+    if (session.replies !== 'on') {
+      session.skipReply();
+      slot.replies = 0;
+    }
+    this.#replies.begin(slot);
+    this.any = true;
+    server.totalCommands += 1;
+    this.#listener.underWay(1);
+    if (!isForwarded(call, command)) return this.#runOnRing(slot, host);
+    slot.isPipelined = this.isPipelined;
+    slot.endSample = server.stats.countRouted(command, call);
+    forward(call, host, command, slot, this.redirect);
+  }
+
+  /** @internal The reply of a forwarded command has arrived. */
+  onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
+    if (typeof reply === 'function' || slot.replies === 0) return this.#settleLater(slot, reply, tookUs, caller);
+    this.#count(slot, tookUs, caller, reply.bytes, reply.start, reply.end);
+    this.#settle(slot, reply);
+  }
+
+  /**
+   * Queues a forwarded command's reply, and updates the statistics when the reply is written. The callback for that
+   * update is created in this separate method. If it were created in `onForwarded`, V8 would allocate a closure context
+   * on every call of `onForwarded`.
+   */
+  #settleLater(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
+    this.#settleRender(slot, asRenderer(reply), ({ bytes, end }, begin) =>
+      this.#count(slot, tookUs, caller, bytes, begin, end),
+    );
+  }
+
+  #count(
+    slot: PendingSlot,
+    tookUs: number,
+    caller: CallerSnapshot,
+    bytes: Uint8Array,
+    begin: number,
+    end: number,
+  ): void {
+    this.#call.server.stats.forwarded(slot.command, tookUs, bytes, begin, end, caller);
+    slot.endSample?.(tookUs, end - begin, 0);
+  }
+
+  #runOnRing(slot: PendingSlot, host: RingHost): void {
+    const { command } = slot;
+    const { stats } = this.#call.server;
+    const beganMs = stats.mark();
+    const answered = (render: ReplyRenderer): void =>
+      this.#settleRender(slot, render, ({ bytes, end }, begin) => stats.answered(command, beganMs, bytes, begin, end));
+    const rendered = command.onRing?.(this.#call, host.ring, host);
+    const settled = rendered?.then(answered, (error: unknown) => answered(renderException(error)));
+    if (settled !== undefined) void runInBackground(this.#call.server.clock, settled);
+  }
+
+  /**
+   * Completes a pending command with `render`, the function that writes its reply. `count` is called after the reply
+   * has been written, to update the statistics.
+   */
+  #settleRender(slot: ReplySlot, render: ReplyRenderer, count: (reply: ReplyBuffer, begin: number) => void): void {
+    const write: ReplyRenderer = (reply) => {
+      const begin = reply.end;
+      renderWhole(render, reply);
+      count(reply, begin);
+      if (slot.replies === 0) reply.end = begin;
+    };
+    if (render.hasFailed === true) write.hasFailed = true;
+    this.#settle(slot, withHeldBytes(render.heldBytes ?? 0, write));
+  }
+
+  #settle(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
+    this.#replies.settle(slot, reply);
+    this.#listener.underWay(-1);
+    if (this.isWaiting || slot.heldBytes > 0 || this.#replies.isNextReady) this.#listener.answered();
+  }
+
+  /**
+   * Moves the replies written since offset `began` from the connection's reply buffer to the queue of pending replies.
+   * This keeps them behind the replies of earlier commands that are still waiting for other nodes. Does nothing if no
+   * earlier reply is pending. The messages in the session's outbox go with the replies.
+   */
+  line(began: number, batch = 0, isRead = false, replies = 1): void {
+    const { reply, session } = this.#call;
+    const { outbox } = session;
+    if (!this.#replies.any || (reply.end === began && outbox.size === 0)) return;
+    const bytes = reply.copyFrom(began);
+    const parked = outbox.size === 0 ? bytes : withMessages(bytes, outbox, outbox.take());
+    this.#replies.add(parked, batch, isRead, bytes.length === 0 ? 0 : replies);
+    reply.end = began;
+  }
+
+  /**
+   * Replaces with errors the queued replies that depend on uncommitted write batches. Called when those batches may be
+   * rolled back.
+   */
+  abandon(): void {
+    this.#replies.replaceAbove(this.#call.node.agreedBatch, (isRead) => renderError(leadershipLostError(isRead)));
+  }
+
+  /** Writes the replies that are next in order, up to `enoughBytes`. Returns whether more are ready. */
+  drain(enoughBytes: number = Infinity): boolean {
+    const isMore = this.#replies.drain(this.#call.reply, enoughBytes);
+    this.any = this.#replies.any;
+    if (this.#call.session.outbox.size > 0) this.#listener.published();
+    return isMore;
+  }
+
+  /** The size of the replies that have arrived and are not written yet. */
+  get heldBytes(): number {
+    return this.#replies.heldBytes;
+  }
+}
+
+function isSmall(command: Command, args: CommandArgs): boolean {
+  const sizeBytes = (args.ends[args.count - 1] as number) - (args.starts[0] as number);
+  return sizeBytes <= SMALL_BYTES && command.hasShortReply(args);
+}
+
+/** Writes a reply into the buffer, and replaces it with an error if it turns out to be too long. */
+function renderWhole(render: ReplyRenderer, reply: ReplyBuffer): void {
+  const begin = reply.end;
+  try {
+    render(reply);
+  } catch (error) {
+    reply.end = begin;
+    renderException(error)(reply);
+  }
+}

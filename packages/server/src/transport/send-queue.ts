@@ -1,0 +1,124 @@
+/**
+ * The queue of outgoing frames. Frames are packed into large chunks, so that those of one event-loop turn need one
+ * system call, and a small message needs no buffer of its own.
+ */
+import { HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import type { ByteLink } from './link.ts';
+
+/** The normal chunk size. A larger frame gets a chunk of `LONG_CHUNK_BYTES`, or of its own size if that is larger. */
+const CHUNK_BYTES = 128 * 1024;
+/** The chunk size for large frames, such as parts of SSTables. One such chunk is kept for reuse. */
+const LONG_CHUNK_BYTES = 512 * 1024;
+/** Maximum size of one write, unless a single chunk is larger. */
+const WRITE_BYTES = 256 * 1024;
+/** Maximum number of normal chunks kept for reuse. */
+const SPARE_CHUNKS = 4;
+
+interface Chunk {
+  readonly bytes: Uint8Array;
+  /** The number of this chunk's bytes that have already been sent. */
+  start: number;
+  end: number;
+  /** How many of this chunk's bytes count against the queue's size limit. */
+  countedBytes: number;
+}
+
+export class SendQueue {
+  #waiting: Chunk[] = [];
+  #inFlight: Chunk[] = [];
+  readonly #spare: Chunk[] = [];
+  #longSpare: Chunk | undefined;
+  #countedBytes = 0;
+  /** The sequence number of the next frame. It starts at 1, because the handshake was frame 0. */
+  #number = 1;
+
+  /** The total size of the unsent messages that count against the queue's size limit. */
+  get countedBytes(): number {
+    return this.#countedBytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0 && this.#inFlight.length === 0;
+  }
+
+  /** Queues a copy of the payload as a frame. `counts` says whether it counts against the queue limit. */
+  push(kind: FrameKind, payload: Uint8Array, start: number, end: number, counts: boolean): void {
+    const frameBytes = HEADER_BYTES + end - start;
+    const chunk = this.#chunkFor(frameBytes);
+    chunk.end = writeFrame(chunk.bytes, chunk.end, kind, this.#number, payload, start, end);
+    this.#number = (this.#number + 1) >>> 0;
+    if (!counts) return;
+    chunk.countedBytes += frameBytes;
+    this.#countedBytes += frameBytes;
+  }
+
+  /**
+   * Returns the next chunks to write to the connection. Call `sent` when they have been written, and before calling
+   * `take` again.
+   */
+  take(): Uint8Array[] {
+    let bytes = 0;
+    let count = 0;
+    while (count < this.#waiting.length) {
+      const { end } = this.#waiting[count] as Chunk;
+      if (count > 0 && bytes + end > WRITE_BYTES) break;
+      bytes += end;
+      count += 1;
+    }
+    this.#inFlight = this.#waiting.splice(0, count);
+    return this.#inFlight.map((chunk) => chunk.bytes.subarray(chunk.start, chunk.end));
+  }
+
+  /** Called when the chunks returned by `take` have been written. */
+  sent(): void {
+    for (const chunk of this.#inFlight) this.#release(chunk);
+    this.#inFlight = [];
+  }
+
+  /**
+   * Sends as much as possible without blocking. Returns false if data remains. The caller must then get the rest with
+   * `take` and write it asynchronously.
+   */
+  sendNow(link: ByteLink): boolean {
+    for (let chunk = this.#waiting.at(0); chunk !== undefined; chunk = this.#waiting.at(0)) {
+      chunk.start = link.writeNow?.(chunk.bytes, chunk.end) ?? 0;
+      if (chunk.start < chunk.end) return false;
+      this.#waiting.shift();
+      this.#release(chunk);
+    }
+    return true;
+  }
+
+  #release(chunk: Chunk): void {
+    this.#countedBytes -= chunk.countedBytes;
+    chunk.start = 0;
+    chunk.end = 0;
+    chunk.countedBytes = 0;
+    if (chunk.bytes.length === LONG_CHUNK_BYTES) this.#longSpare = chunk;
+    else if (chunk.bytes.length === CHUNK_BYTES && this.#spare.length < SPARE_CHUNKS) this.#spare.push(chunk);
+  }
+
+  clear(): void {
+    this.#waiting = [];
+    this.#inFlight = [];
+    this.#spare.length = 0;
+    this.#longSpare = undefined;
+    this.#countedBytes = 0;
+  }
+
+  #chunkFor(frameBytes: number): Chunk {
+    const last = this.#waiting.at(-1);
+    if (last !== undefined && last.end + frameBytes <= last.bytes.length) return last;
+    const bytes = frameBytes <= CHUNK_BYTES ? CHUNK_BYTES : Math.max(frameBytes, LONG_CHUNK_BYTES);
+    const chunk = this.#takeSpare(bytes) ?? { bytes: new Uint8Array(bytes), start: 0, end: 0, countedBytes: 0 };
+    this.#waiting.push(chunk);
+    return chunk;
+  }
+
+  #takeSpare(bytes: number): Chunk | undefined {
+    if (bytes === CHUNK_BYTES) return this.#spare.pop();
+    const spare = bytes === LONG_CHUNK_BYTES ? this.#longSpare : undefined;
+    if (spare !== undefined) this.#longSpare = undefined;
+    return spare;
+  }
+}

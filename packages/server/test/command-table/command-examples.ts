@@ -1,0 +1,58 @@
+/**
+ * Parses the command examples in `command-examples.txt`. Each request follows `> `, and is followed by its reply as
+ * redis-cli prints it. `…` stands for text that varies between calls.
+ *
+ * A command name may have a tag. `[newer]` means that the example needs Redis 8.8 instead of 7.0. `[Torc]` means that
+ * standalone Redis replies differently. `[ring]` means that the command is meant for members of a cluster.
+ */
+import { readFileSync } from 'node:fs';
+
+export interface RequestAndReply {
+  readonly request: string;
+  readonly reply: string;
+}
+
+export interface CommandExample {
+  /** The command's name in the command table, such as `client|id`. */
+  readonly command: string;
+  readonly where: 'anywhere' | 'newer' | 'Torc' | 'ring';
+  readonly exchanges: readonly RequestAndReply[];
+}
+
+export const EXAMPLES: readonly CommandExample[] = parse(
+  readFileSync(new URL('command-examples.txt', import.meta.url), 'utf8'),
+);
+
+/** Formats an example's requests and replies as they appear in the examples file and in the command reference. */
+export function exampleText({ exchanges }: CommandExample): string {
+  return exchanges.map(({ request, reply }) => `> ${request}\n${reply}`.trimEnd()).join('\n');
+}
+
+/** Returns a pattern for the output of redis-cli when it runs all requests of an example in order. */
+export function expectedOutput({ exchanges }: CommandExample): RegExp {
+  const replies = exchanges.map(({ request, reply }) => {
+    const pattern = reply.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`).replaceAll('…', '[^]*');
+    // Accept any large TTL, because time passes between setting an expiry and querying it.
+    return /^P?TTL /.test(request) ? pattern.replace(/(?<!-)\b\d{3,}$/, '\\d+') : pattern;
+  });
+  return new RegExp(`^${replies.join('\\s+')}\\s*$`);
+}
+
+function parse(text: string): CommandExample[] {
+  return text
+    .split(/^## /m)
+    .slice(1)
+    .map((section) => {
+      const [head = '', ...rest] = section.trimEnd().split('\n');
+      const [, name = '', where = 'anywhere'] = /^(.*?)(?: \[(\w+)\])?$/.exec(head) ?? [];
+      const exchanges = rest
+        .join('\n')
+        .split(/^> /m)
+        .slice(1)
+        .map((exchange) => {
+          const [request = '', ...reply] = exchange.trimEnd().split('\n');
+          return { request, reply: reply.join('\n') };
+        });
+      return { command: name.toLowerCase().replace(' ', '|'), where: where as CommandExample['where'], exchanges };
+    });
+}

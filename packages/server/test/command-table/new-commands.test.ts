@@ -1,0 +1,102 @@
+/**
+ * Tests that one entry in the command table is enough to add a command. Routing, failover, hinted handoff, MULTI,
+ * access checks and COMMAND output are all derived from the entry's fields.
+ */
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, test } from 'node:test';
+import { CommandPermissions } from '@torc/commands/acl/command-permissions';
+import { argsFrom } from '@torc/commands/args';
+import { readKey, writeKey } from '@torc/commands/key-access';
+import { encodeForwarded } from '@torc/commands/routing/wire-format';
+import { CommandTable } from '@torc/commands/table/command-table';
+import { commandFamily, type Row } from '@torc/commands/table/row';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { MemberWithClient } from '../support/member-with-client.ts';
+
+/** The example command from CONTRIBUTING.md. */
+const mclear: Row = {
+  name: 'mclear',
+  since: '0.2.0',
+  summary: 'Sets keys to the empty string.',
+  syntax: 'key ...',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['OW', 'update'], last: -1 }],
+  isBlind: true,
+  acrossSlots: 'ok',
+  run(call): void {
+    call.next.value(new Uint8Array(0), 0, 0, 0);
+    for (let arg = 1; arg < call.args.count; arg += 1) writeKey(call, arg);
+    call.reply.ok();
+  },
+};
+
+const count: Row = {
+  name: 'count',
+  since: '0.2.0',
+  summary: 'Counts the keys that exist.',
+  syntax: 'numkeys:integer [argument ...]',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
+  run(call): void {
+    const keys = call.integer(1) ?? -1;
+    if (keys < 0 || keys > call.args.count - 2) return call.reply.error('ERR invalid numkeys');
+    call.reply.integer(Array.from({ length: keys }, (_, i) => readKey(call, i + 2)).filter(Boolean).length);
+  },
+};
+
+const table = new CommandTable([...COMMANDS.rows, ...commandFamily('string', [mclear, count])]);
+
+describe('on a ring', () => {
+  let talk: MemberWithClient;
+  before(async () => {
+    talk = await MemberWithClient.begin(table);
+  });
+  beforeEach(() => talk.stopIntercepting());
+  after(() => talk[Symbol.asyncDispose]());
+
+  test('a command across slots reaches each leader', async () => {
+    const rangeIds = new Set<number>();
+    talk.node.leaders.interceptor = ({ rangeId }, _ended, carry) => {
+      rangeIds.add(rangeId);
+      carry();
+    };
+    assert.deepEqual(await talk.ask('MCLEAR a b c'), ['+"OK"']);
+    assert.equal(rangeIds.size, 3);
+    assert.deepEqual(await talk.ask('EXISTS a b c d'), [':"3"']);
+  });
+
+  test('a blind write keeps its reply in a failover, may become a hint, and may be in a cross-slot MULTI', async () => {
+    assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
+    assert.equal(talk.node.server.runner.hintableKeys(encodeForwarded(argsFrom(['MCLEAR', 'e']), 0, 2))?.length, 1);
+    talk.endAll({ outcome: 'done', disks: 2 });
+    assert.deepEqual(await talk.ask('MCLEAR a b'), ['+"OK"']);
+  });
+
+  test('numkeys decides which arguments are routed', async () => {
+    await talk.ask('MCLEAR {t}a {t}b');
+    const replies = await talk.ask('COUNT 2 {t}a {t}b other', 'COUNT 3 {t}a {t}b other', 'COUNT 0 x', 'COUNT 9 x');
+    assert.deepEqual(
+      replies.map((reply) => reply.replaceAll('"', '').split(' ')[0]),
+      [':2', '-CROSSSLOT', ':0', '-ERR'],
+    );
+  });
+
+  test('COMMAND describes numkeys as Redis does', async () => {
+    const [keys, info] = await talk.ask('COMMAND GETKEYS COUNT 2 a b other', 'COMMAND INFO COUNT');
+    assert.equal(keys, (await talk.ask('COMMAND GETKEYS MGET a b'))[0]);
+    assert.match(info ?? '', /movablekeys.*index\W+1\b.*keynum\b.*keynumidx\W+0\b.*firstkey\W+1\b.*keystep\W+1\b/);
+  });
+});
+
+test('the ACL check covers the keys that numkeys counts, and no other argument', () => {
+  const needs = new CommandPermissions(
+    table.findByName('count') ?? assert.fail(),
+    argsFrom(['COUNT', '2', 'a', 'b', 'c']),
+    0,
+  );
+  assert.deepEqual(
+    needs.keys.map(({ start, end }) => Buffer.from(needs.bytes.subarray(start, end)).toString()),
+    ['a', 'b'],
+  );
+});

@@ -1,0 +1,105 @@
+/**
+ * Compares an in-process ring with the local redis-server, using the same scenarios as for a standalone
+ * node. All commands take the ring's code path. Keys are put into one slot, except in commands that Redis's own clients
+ * would split across nodes.
+ */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { InProcessMember } from '../support/in-process-member.ts';
+import { Coverage } from './coverage.ts';
+import { RespConnection } from './pair.ts';
+import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { isTorcOnly } from './rules.ts';
+import { WATCHED_CHANGES_SCENARIO } from './scenarios/changes.ts';
+import { CLIENTS_SCENARIO } from './scenarios/clients.ts';
+import { ERROR_PRECEDENCE_SCENARIO } from './scenarios/error-precedence.ts';
+import { CONNECTION_SCENARIO } from './scenarios/connection.ts';
+import { LUA_COMMANDS_SCENARIO } from './scenarios/lua-commands.ts';
+import { PUBSUB_SCENARIO } from './scenarios/pubsub.ts';
+import { SCAN_SCENARIO } from './scenarios/scans.ts';
+import { SERVER_SCENARIO } from './scenarios/server.ts';
+import { TOOL_COMMANDS_SCENARIO } from './scenarios/tools.ts';
+import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
+import { ACL_SCENARIO } from './scenarios/users.ts';
+import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+
+const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
+const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
+
+const SCRIPTS = [
+  CONNECTION_SCENARIO,
+  CLIENTS_SCENARIO,
+  SCAN_SCENARIO,
+  SERVER_SCENARIO,
+  TOOL_COMMANDS_SCENARIO,
+  ACL_SCENARIO,
+  PUBSUB_SCENARIO,
+  LUA_COMMANDS_SCENARIO,
+];
+/** Scenarios that run with all keys in one slot. */
+const TAGGED = [TRANSACTIONS_SCENARIO, ERROR_PRECEDENCE_SCENARIO, WATCHED_CHANGES_SCENARIO];
+
+/** Transaction commands and multi-key commands that need a single slot. They are compared with all keys in one slot. */
+const TOGETHER: ReadonlySet<string> = new Set(
+  'multi exec discard watch copy rename renamenx msetnx bitop lcs'.split(' '),
+);
+
+describe('an in-process ring and redis-server give the same replies', {
+  skip: skipUnlessTorc || redisServerMissing,
+}, () => {
+  const coverage = new Coverage();
+  let folder: string;
+  let node: InProcessMember;
+  let redis: RedisProcess;
+  before(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
+    [node, redis] = await Promise.all([
+      InProcessMember.start({ dataDirectory: join(folder, 'data') }),
+      RedisProcess.start(),
+    ]);
+  });
+  after(async () => {
+    await Promise.all([node[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  for (const protocol of [2, 3] as const) {
+    for (const script of [...SCRIPTS, ...TAGGED]) {
+      // This scenario does not depend on the protocol version, so it runs only with RESP2.
+      if (script === WATCHED_CHANGES_SCENARIO && protocol === 3) continue;
+      test(`RESP${protocol}, ${script.name}`, async () => {
+        const ring = { isRing: true, isTagged: TAGGED.includes(script) };
+        await script.run({ torcPort: node.port, redisPort: redis.port, protocol, coverage, ...ring });
+      });
+    }
+
+    for (const isTagged of [true, false]) {
+      const where = isTagged ? 'in one slot' : 'across slots';
+      test(`RESP${protocol}, ${commands} random commands ${where}, seed ${seed}`, async () => {
+        for (const port of [node.port, redis.port]) {
+          const line = await RespConnection.open(port);
+          await line.send([['FLUSHALL']]);
+          line.socket.destroy();
+        }
+        const rows = isTagged ? RANDOM_RUN_COMMANDS : RANDOM_RUN_COMMANDS.filter(({ name }) => !TOGETHER.has(name));
+        const between = { torcPorts: [node.port], redisPort: redis.port, rows, isTagged };
+        const problems = await compareRandomCommands({ ...between, seed, commands, protocol, coverage, goesOn: false });
+        assert.deepEqual(problems, [], `TORC_SEED=${seed} repeats it\n${problems.join('\n')}`);
+      });
+    }
+  }
+
+  test('every command that has keys was compared', () => {
+    const missing = new Set(coverage.missing(new Set()));
+    const keyed = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ keys }) => keys[0] > 0);
+    assert.deepEqual(
+      keyed.filter(({ name }) => missing.has(name) && !isTorcOnly(name)).map(({ name }) => name),
+      [],
+    );
+  });
+});

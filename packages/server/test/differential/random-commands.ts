@@ -1,0 +1,175 @@
+/** Sends a stream of random commands to both servers over several connections, and compares every pair of replies. */
+import type { Command } from '@torc/commands/command';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { KEYS, randomCommand } from './arguments.ts';
+import { suiteOf } from './collections/suites.ts';
+import type { Coverage } from './coverage.ts';
+import { ConnectionPair } from './pair.ts';
+import { SeededRandom } from './random.ts';
+import { line, type ReplyTree } from './reply-tree.ts';
+import { isTorcOnly, RULES } from './rules.ts';
+
+/**
+ * Commands excluded from the random stream. They are slow, or change connection or server state in a way that needs a
+ * scenario.
+ */
+const SCRIPTED: ReadonlySet<string> = new Set(
+  [
+    'client|kill client|pause client|unpause client|reply quit reset hello shutdown debug monitor swapdb',
+    'flushdb flushall save bgsave scan wait config|set config|get config|resetstat config|rewrite info',
+    'command command|info command|docs command|list command|count command|getkeys command|getkeysandflags',
+    'slowlog|get slowlog|reset cluster|keyslot cluster|countkeysinslot cluster|getkeysinslot cluster|slots',
+    'subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe',
+    'eval eval_ro evalsha evalsha_ro fcall fcall_ro script|load function|load function|delete function|list',
+    'acl|setuser acl|deluser acl|load acl|save acl|log acl|dryrun acl|cat',
+    'cluster|shards cluster|nodes cluster|info cluster|myid cluster|help asking readonly readwrite',
+  ].flatMap((names) => names.split(' ')),
+);
+
+/** Commands that Torc does not allow inside MULTI. */
+const NOT_IN_MULTI: ReadonlySet<string> = new Set(['keys', 'randomkey']);
+
+const CONNECTIONS = 3;
+const BATCH = 25;
+
+interface Talk {
+  readonly pair: ConnectionPair;
+  /** The commands queued since MULTI, or `undefined` outside a transaction. */
+  queue: { readonly row: Command; readonly sent: readonly string[] }[] | undefined;
+}
+
+export interface RandomRunOptions {
+  /** Connections are assigned to these ports round-robin. */
+  readonly torcPorts: readonly number[];
+  /** The entries of the command table from which commands are generated. None may need a scenario. */
+  readonly rows: readonly Command[];
+  readonly redisPort: number;
+  readonly seed: number;
+  readonly commands: number;
+  readonly protocol: 2 | 3;
+  readonly coverage: Coverage;
+  /** Keys are put into one slot. */
+  readonly isTagged?: boolean;
+  /** Whether to continue after a difference is found. Useful for exploration. */
+  readonly goesOn: boolean;
+}
+
+/** All commands that may appear in a random stream. Commands on collections have their own, in `collections`. */
+export const RANDOM_RUN_COMMANDS: readonly Command[] = COMMANDS.rows
+  .flatMap((row) => row.subcommands ?? [row])
+  .filter(({ name }) => !SCRIPTED.has(name) && !isTorcOnly(name) && suiteOf(name) === undefined);
+
+/** Runs a stream of random commands, and returns a description of each difference found. */
+export async function compareRandomCommands(options: RandomRunOptions): Promise<string[]> {
+  const { coverage, protocol, seed } = options;
+  const random = new SeededRandom(seed);
+  const talks: Talk[] = [];
+  for (let n = 0; n < CONNECTIONS; n += 1) {
+    const torcPort = options.torcPorts[n % options.torcPorts.length] as number;
+    talks.push({
+      pair: await ConnectionPair.open(torcPort, options.redisPort, protocol, options.isTagged),
+      queue: undefined,
+    });
+  }
+  using checker = await ConnectionPair.open(
+    options.torcPorts.at(-1) as number,
+    options.redisPort,
+    protocol,
+    options.isTagged,
+  );
+  const problems: string[] = [];
+  try {
+    for (let sentSoFar = 0; sentSoFar < options.commands; sentSoFar += BATCH) {
+      const talk = random.pick(talks);
+      const batch = makeBatch(talk, options, random);
+      const replies = await talk.pair.send(batch.map(({ command }) => command));
+      replies.forEach(({ torc, redis }, i) => {
+        const { row, command } = batch[i] as Made;
+        const sent = command.map((arg) => arg.toString('latin1'));
+        const problem = judge(talk, row, sent, torc, redis, coverage);
+        if (problem === undefined) return;
+        problems.push(`seed ${seed}, RESP${protocol}, command ${sentSoFar + i}: ${JSON.stringify(sent)}\n  ${problem}`);
+      });
+      problems.push(...(await differingState(checker, batch)).map((text) => `seed ${seed}, at ${sentSoFar}: ${text}`));
+      if (problems.length > 0 && !options.goesOn) break;
+    }
+  } finally {
+    for (const { pair } of talks) pair[Symbol.dispose]();
+  }
+  return problems;
+}
+
+/** Compares the data stored in both servers. A command may give the same reply on both, yet leave different data. */
+async function differingState(checker: ConnectionPair, batch: readonly Made[]): Promise<string[]> {
+  const replies = await checker.send([
+    ['SELECT', '0'],
+    ['MGET', ...KEYS],
+    ['SELECT', '1'],
+    ['MGET', ...KEYS],
+  ]);
+  if (replies.every(({ torc, redis }) => line(torc) === line(redis))) return [];
+  const sent = batch.map(({ command }) => JSON.stringify(command.map((arg) => arg.toString('latin1'))));
+  const states = replies.map(({ torc, redis }) => `torc  ${line(torc)}\n  redis ${line(redis)}`);
+  return [`what they hold differs behind\n  ${sent.join('\n  ')}\n  ${states.join('\n  ')}`];
+}
+
+interface Made {
+  readonly row: Command;
+  readonly command: Buffer[];
+}
+
+/**
+ * Generates a batch of commands, mostly string, key and bitmap commands. Inside a transaction, EXEC is chosen more
+ * often.
+ */
+function makeBatch(talk: Talk, { rows }: RandomRunOptions, random: SeededRandom): Made[] {
+  const batch: Made[] = [];
+  const data = rows.filter(({ group }) => ['string', 'generic', 'bitmap'].includes(group));
+  // Whether a transaction may be open. Once a batch contains MULTI, this stays true for the rest of the batch.
+  let inside = talk.queue !== undefined;
+  while (batch.length < BATCH) {
+    const row =
+      inside && random.chance(15)
+        ? (COMMANDS.findByName('exec') as Command)
+        : random.pick(random.chance(75) ? data : rows);
+    if (inside && NOT_IN_MULTI.has(row.name)) continue;
+    const command = randomCommand(row, random);
+    if (row.name === 'multi') inside = true;
+    batch.push({ row, command });
+  }
+  return batch;
+}
+
+function judge(
+  talk: Talk,
+  row: Command,
+  sent: readonly string[],
+  torc: ReplyTree,
+  redis: ReplyTree,
+  coverage: Coverage,
+): string | undefined {
+  const isQueued = redis.text === 'QUEUED' && redis.kind === '+';
+  const queue = talk.queue;
+  if (isQueued) queue?.push({ row, sent });
+  else if (row.name === 'multi' && redis.kind === '+') talk.queue = [];
+  else if ((row.name === 'exec' || row.name === 'discard') && !isArityError(redis)) talk.queue = undefined;
+  if (!isQueued) coverage.compared(row.name, redis.kind === '-');
+  if (line(torc) === line(redis)) {
+    if (row.name === 'exec' && redis.parts.length > 0)
+      queue?.forEach((one, i) => coverage.compared(one.row.name, redis.parts[i]?.kind === '-'));
+    return undefined;
+  }
+  const difference = `torc  ${line(torc)}\n  redis ${line(redis)}`;
+  if (row.name === 'exec' && queue !== undefined && torc.parts.length === redis.parts.length && torc.parts.length > 0) {
+    const wrong = queue.findIndex((one, i) => {
+      const [a, b] = [torc.parts[i], redis.parts[i]] as [ReplyTree, ReplyTree];
+      return line(a) !== line(b) && RULES.get(one.row.name)?.allows(a, b, one.sent) !== true;
+    });
+    return wrong < 0 ? undefined : `of it ${JSON.stringify(queue[wrong]?.sent)}: ${difference}`;
+  }
+  return RULES.get(row.name)?.allows(torc, redis, sent) === true ? undefined : difference;
+}
+
+function isArityError({ kind, text }: ReplyTree): boolean {
+  return kind === '-' && text?.includes('wrong number of arguments') === true;
+}

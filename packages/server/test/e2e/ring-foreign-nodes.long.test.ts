@@ -1,0 +1,118 @@
+/**
+ * Tests how a ring treats unsuitable nodes: one with an older protocol, one with an outdated data directory, and a copy
+ * that runs beside its original.
+ */
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { decodeBye } from '@torc/wire/frame/bye';
+import { BYE } from '@torc/wire/frame/frame';
+import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
+
+const LIMIT_MS = 30_000;
+const KEYS = 60;
+
+interface Status {
+  readonly ring: {
+    readonly clusterId: string;
+    readonly epoch: number;
+    readonly partitions: number;
+    readonly exchanges: Readonly<Record<string, number>>;
+  };
+}
+
+describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliMissing }, () => {
+  let ring: TorcRing;
+  let copy: string;
+  before(async () => {
+    copy = await mkdtemp(join(tmpdir(), 'torc-copy-'));
+    ring = await TorcRing.start(3);
+  });
+  after(async () => {
+    await ring[Symbol.asyncDispose]();
+    await rm(copy, { recursive: true, force: true });
+  });
+
+  async function status(number: number): Promise<Status['ring']> {
+    return (JSON.parse(await redisCliOutput(ring.node(number).port, 'torc.status')) as Status).ring;
+  }
+
+  async function setAll(value: string): Promise<void> {
+    using client = await RawClient.connect(ring.node(1).port);
+    for (let n = 0; n < KEYS; n += 1) assert.equal(textOf(await client.command('set', `k${n}`, value)), 'OK');
+  }
+
+  test('a peer with another protocol version is rejected with that reason, and the ring keeps working', async () => {
+    const { clusterId } = await status(1);
+    const peerPort = Number(/^n1=[^:]+:(\d+)/.exec(ring.list)?.[1]);
+    const identity = { clusterId, node: 'n2', boot: 99, formatNumber: 1, features: [] };
+    for (const version of [0, 2]) {
+      const raw = await RawPeer.connect(peerPort);
+      raw.socket.write(helloFrame(identity, version));
+      await raw.ended;
+      const reader = new FrameReader();
+      reader.feed(raw.heard);
+      assert.equal(reader.next(), FRAME_READY);
+      assert.deepEqual([reader.kind, decodeBye(reader.bytes, reader.start, reader.end)], [BYE, 'unknown-version']);
+    }
+    await until('it is in the log', LIMIT_MS, () => (/unknown-version/.test(ring.node(1).output) ? true : undefined));
+    assert.equal(await redisCliOutput(ring.node(2).port, 'set', 'a', '1'), 'OK');
+    assert.equal(await redisCliOutput(ring.node(1).port, 'get', 'a'), '1');
+  });
+
+  test('a node restored from an old copy of its directory does not vote until it has caught up', async () => {
+    const node = ring.node(3);
+    await setAll('old');
+    await node.stop();
+    await cp(node.folder, copy, { recursive: true });
+    await node.restart();
+    await waitUntilJoined(node);
+    await setAll('new');
+    const { epoch } = await status(1);
+    await node.stop();
+    await rm(node.folder, { recursive: true });
+    await cp(copy, node.folder, { recursive: true });
+    await node.restart();
+    await until('its replicas lose their votes', LIMIT_MS, async () => (await status(1)).epoch > epoch || undefined);
+    using client = await RawClient.connect(node.port);
+    for (let n = 0; n < KEYS; n += 1) assert.equal(textOf(await client.command('get', `k${n}`)), 'new');
+    await waitUntilCaughtUp(ring.nodes);
+    const rebuilt = await status(3);
+    assert.ok(rebuilt.epoch >= epoch + 2, 'one epoch took the votes, and a later one gave them back');
+    assert.ok((rebuilt.exchanges['complete'] ?? 0) >= rebuilt.partitions, 'every partition was copied');
+    // Kill the other nodes, so that node 3 must answer from its own replicas.
+    await Promise.all([ring.node(1).kill(), ring.node(2).kill()]);
+    await ring.waitForNodesUp(3, 1);
+    for (let n = 0; n < KEYS; n += 1) {
+      assert.match(textOf(await client.command('torc.get', `k${n}`, 'level', 'one')), /^\[[^,]+, new[,\]]/);
+    }
+    await Promise.all([ring.node(1).restart(), ring.node(2).restart()]);
+    await Promise.all(ring.nodes.map((each) => waitUntilJoined(each)));
+  });
+
+  test('a copy of a running member is refused, on the same ports or on others', async () => {
+    const { port, pid } = ring.node(3);
+    const start = (list: string, at: number): Promise<string> =>
+      expectStartFailure(copy, '--node', 'n3', '--peers', list, '--port', String(at));
+    assert.match(await start(ring.list, port), /port \d+ or \d+ is taken/);
+    const [peer = 0, resp = 0] = await freePorts(2);
+    const moved = ring.list.replace(/n3=.*$/, `n3=127.0.0.1:${peer}/resp=${resp}`);
+    const said = await start(moved, resp);
+    assert.match(
+      said,
+      new RegExp(`n3 is already running at 127\\.0\\.0\\.1:${port} as process ${pid}: stop that process first`),
+    );
+    assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'k1'), 'new');
+  });
+});

@@ -1,0 +1,70 @@
+/** Tests how a ring routes the conditional commands. Their replies are compared in `differential/`. */
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, test } from 'node:test';
+import { argsFrom } from '@torc/commands/args';
+import { encodeForwarded } from '@torc/commands/routing/wire-format';
+import { MemberWithClient } from '../support/member-with-client.ts';
+
+const DIGEST = '0123456789abcdef';
+
+const CONDITIONAL_WRITES = [
+  ...['IFEQ x', 'IFNE x', `IFDEQ ${DIGEST}`, `IFDNE ${DIGEST}`].flatMap((condition) => [
+    `SET k v ${condition}`,
+    `SET k v EX 9 ${condition}`,
+    `DELEX k ${condition}`,
+  ]),
+  'DELIFEQ k x',
+  ...['NX', 'XX', 'KEEPTTL', 'EX 9 NX'].map((option) => `MSETEX 1 k v ${option}`),
+];
+
+/** In two of these, a key or value has the name of an option. */
+const UNCONDITIONAL = ['DELEX k', 'DIGEST k', 'SET k ifeq EX 9', 'MSETEX 1 k v EX 9', 'MSETEX 1 nx xx'];
+
+describe('conditional commands on a ring', () => {
+  let talk: MemberWithClient;
+  before(async () => {
+    talk = await MemberWithClient.begin();
+  });
+  beforeEach(() => talk.stopIntercepting());
+  after(() => talk[Symbol.asyncDispose]());
+
+  test('only unconditional forms may run without a leader', () => {
+    const isHintable = (command: string): boolean =>
+      talk.node.server.runner.hintableKeys(encodeForwarded(argsFrom(command.split(' ')), 0, 2)) !== undefined;
+    assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
+  });
+
+  test('only unconditional forms may be in a MULTI over several slots', async () => {
+    for (const command of [...CONDITIONAL_WRITES, ...UNCONDITIONAL]) {
+      const replies = await talk.ask('MULTI', command, 'SET other 1', 'EXEC');
+      assert.match(replies.at(-1) ?? '', UNCONDITIONAL.includes(command) ? /^\*\[[^-]/ : /^-"CROSSSLOT /, command);
+    }
+  });
+
+  test('the keys of MSETEX must be in one slot, and its values are not treated as keys', async () => {
+    const [apart, ...rest] = await talk.ask('MSETEX 2 a 1 b 2', 'EXISTS a b', 'MSETEX 2 {t}a x {t}b y', 'GET {t}b');
+    assert.match(apart ?? '', /^-"CROSSSLOT /);
+    assert.deepEqual(rest, [':"0"', ':"1"', '$"y"']);
+  });
+
+  test('a reply that was lost in a failover is reconstructed only if the write determines it', async () => {
+    talk.endAll({ outcome: 'done', disks: 2 });
+    const replies = await talk.ask('SET k v IFEQ x', 'DELEX k IFNE x', 'DELIFEQ k x', 'MSETEX 1 k v NX');
+    assert.deepEqual(replies, ['+"OK"', ':"1"', ':"1"', ':"1"']);
+    // The transaction changed something, but the condition of its first command may have failed.
+    for (const commands of [['SET k v IFNE x GET'], ['MULTI', 'SET k v IFEQ x', 'SET k w', 'EXEC']]) {
+      assert.match((await talk.ask(...commands)).at(-1) ?? '', /^-"UNKNOWN the command was applied exactly once/);
+    }
+  });
+
+  test('a transaction with a comparison is sent in a version that release 0.1 rejects as a whole', async () => {
+    const versions: (number | undefined)[] = [];
+    talk.node.leaders.interceptor = ({ body }, _ended, carry) => {
+      versions.push(body[0]);
+      carry();
+    };
+    await talk.ask('MULTI', 'SET k 1', 'INCR k', 'EXEC');
+    assert.equal((await talk.ask('MULTI', 'INCR k', 'SET k 0 IFEQ 3', 'EXEC')).at(-1), '*[:"3" +"OK"]');
+    assert.deepEqual(versions, [1, 2]);
+  });
+});

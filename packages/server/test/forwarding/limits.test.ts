@@ -1,0 +1,16 @@
+/**
+ * Tests the limit on the data that one command may change. All of a command's changes are replicated in one append
+ * message, so even a short command must not change more than fits in that message.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemberWithClient } from '../support/member-with-client.ts';
+
+test('a transaction whose changes exceed one replication message is rejected', async () => {
+  await using talk = await MemberWithClient.begin();
+  const commands = Array.from({ length: 23 }, (_, n) => `SETRANGE {t}${n} 1048575 x`);
+  const reply = (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';
+  assert.equal(reply.match(/:"1048576"/g)?.length, 21);
+  assert.equal(reply.match(/may change at most \d+ bytes/g)?.length, 2);
+  assert.deepEqual(await talk.ask('EXISTS {t}20', 'EXISTS {t}21'), [':"1"', ':"0"']);
+});

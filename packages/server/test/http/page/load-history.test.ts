@@ -1,0 +1,97 @@
+/** The figures over time: rates from counters, the history of the last hour, and the end times of background work. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { HISTORY_MS, type Load } from '@torc/dashboard/model';
+import type { MemberReport } from '../../../src/health/member-report.ts';
+import { LoadHistory, SAMPLE_INTERVAL_MS } from '../../../src/http/page/load-history.ts';
+import { LoadMeter } from '../../../src/http/page/load-meter.ts';
+import { TaskTracker } from '../../../src/http/page/task-tracker.ts';
+
+function load(change: Partial<Load> = {}): Load {
+  return { commandsPerSecond: 0, errorsPerSecond: 0, cores: 0, p99Ms: null, diskBytes: 0, memoryBytes: 0, ...change };
+}
+
+const timesOf = (history: LoadHistory, sinceMs = 0): number[] => history.since(sinceMs).map(({ timeMs }) => timeMs);
+
+test('a sample sums the rates of the nodes, and takes the maximum of the other figures', () => {
+  const history = new LoadHistory();
+  history.add(5001, [
+    load({ commandsPerSecond: 10, errorsPerSecond: 1, diskBytes: 7, memoryBytes: 2 }),
+    load({ commandsPerSecond: 5, errorsPerSecond: 2, p99Ms: 3, diskBytes: 6, memoryBytes: 4 }),
+  ]);
+  assert.deepEqual(history.since(0), [
+    { timeMs: 5000, commandsPerSecond: 15, errorsPerSecond: 3, p99Ms: 3, diskBytes: 7, memoryBytes: 4 },
+  ]);
+});
+
+test('measurements within five seconds are averaged, and the latency keeps its peak', () => {
+  const history = new LoadHistory();
+  history.add(0, [load({ commandsPerSecond: 30 })]);
+  history.add(1000, [load({ commandsPerSecond: 60, p99Ms: 9 })]);
+  history.add(4999, [load({ commandsPerSecond: 0, p99Ms: 2 })]);
+  history.add(5000, [load({ commandsPerSecond: 8 })]);
+  assert.deepEqual(
+    history.since(0).map((sample) => [sample.commandsPerSecond, sample.p99Ms]),
+    [
+      [30, 9],
+      [8, null],
+    ],
+  );
+});
+
+test('the history keeps one hour, also across a pause', () => {
+  const history = new LoadHistory();
+  for (let nowMs = 0; nowMs <= 1.1 * HISTORY_MS; nowMs += SAMPLE_INTERVAL_MS) history.add(nowMs, [load()]);
+  assert.equal(timesOf(history).length, 720);
+  assert.equal(timesOf(history)[0], 0.1 * HISTORY_MS + SAMPLE_INTERVAL_MS);
+  history.add(3 * HISTORY_MS, [load()]);
+  assert.deepEqual(timesOf(history), [3 * HISTORY_MS]);
+});
+
+test('after the clock is set back, times stay in order and a viewer gets the new sample', () => {
+  const history = new LoadHistory();
+  for (const nowMs of [5000, 10_000, 15_000, 20_000]) history.add(nowMs, [load()]);
+  assert.deepEqual(timesOf(history, 15_000), [15_000, 20_000]);
+  history.add(11_000, [load()]);
+  assert.deepEqual(timesOf(history), [5000, 10_000]);
+  assert.deepEqual(timesOf(history, 20_000), [10_000]);
+});
+
+test('rates survive a reset of the counters and a restart', () => {
+  const meter = new LoadMeter();
+  const rateAt = (runId: string, monotonicMs: number, commands: number): number | undefined => {
+    const report: MemberReport = {
+      runId,
+      monotonicMs,
+      commands,
+      errors: 0,
+      cpuMs: 0,
+      p99Ms: 0,
+      diskBytes: 0,
+      residentBytes: 0,
+    };
+    return meter.measure(new Map([['n1', report]])).get('n1')?.commandsPerSecond;
+  };
+  assert.equal(rateAt('a', 1000, 500), 0);
+  assert.equal(rateAt('a', 3000, 700), 100);
+  assert.equal(rateAt('a', 3010, 750), 100, 'too soon for a new rate');
+  assert.equal(rateAt('a', 4000, 5), 0);
+  assert.equal(rateAt('b', 9000, 9000), 0);
+  assert.equal(rateAt('b', 10_000, 9040), 40);
+});
+
+test('the end of a backlog is estimated from its decline since the peak', () => {
+  const tracker = new TaskTracker();
+  const at = (nowMs: number, left: number, waitsFor: string | null = null): unknown[] =>
+    tracker
+      .track(nowMs, [{ title: 'Hints', unit: 'writes', left, waitsFor }])
+      .flatMap(({ done, total, endMs }) => [done, total, endMs]);
+  assert.deepEqual(at(0, 50), [0, 50, null]);
+  assert.deepEqual(at(1000, 100), [0, 100, null]);
+  assert.deepEqual(at(3000, 80), [20, 100, 11_000]);
+  assert.deepEqual(at(4000, 80, 'n3'), [20, 100, null]);
+  tracker.track(5000, []);
+  assert.deepEqual(at(6000, 10), [0, 10, null]);
+  const change = { title: 'Change 1', unit: 'replicas', left: 30, waitsFor: null, start: { total: 40, timeMs: 5000 } };
+  assert.equal(tracker.track(7000, [change])[0]?.endMs, 13_000);
+});

@@ -1,0 +1,20 @@
+/** Tests the logging of failure verdicts reached through gossip. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RingStats } from '@torc/node/admin/ring-api';
+import { GossipLogger } from '../../src/log/gossip-logger.ts';
+
+test('a down verdict, a recovery and a denial are each logged once, and a suspicion is not logged', () => {
+  const lines: unknown[] = [];
+  const watch = new GossipLogger({ emit: (event, fields) => void lines.push([event, fields]) });
+  for (const [at, health] of ['alive', 'suspect', 'down', 'down', 'alive', 'alive'].entries()) {
+    const gossip = { health, gossips: true, accusers: ['n1', 'n3'], silentMs: 4000 };
+    const figures = { gossip: { denials: at < 4 ? 0 : 1 }, members: [{ actor: 2, node: 'n2', gossip }] };
+    watch.poll(figures as unknown as RingStats, 1000 * at);
+  }
+  assert.deepEqual(lines, [
+    ['member-down', { peer: 'n2', accusers: 'n1,n3', silentMs: 4000 }],
+    ['accusation-denied', { denials: 1 }],
+    ['member-alive', { peer: 'n2', downMs: 2000 }],
+  ]);
+});

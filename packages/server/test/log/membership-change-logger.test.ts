@@ -1,0 +1,47 @@
+/** Tests that each event of a membership change is logged once. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ChangeStatus } from '@torc/node/admin/change-results';
+import { MembershipChangeLogger } from '../../src/log/membership-change-logger.ts';
+
+function change(id: number, state: ChangeStatus['state']): ChangeStatus {
+  const sizes = { replicas: 3, replicasLeft: 0, bytes: 9, bytesLeft: 0 };
+  const times = { beganMs: 10, endedMs: state === 'done' ? 25 : null };
+  return {
+    id,
+    kind: 'replace',
+    node: 'n2',
+    replacement: 'n3',
+    weight: null,
+    state,
+    by: 'n1',
+    waitsFor: null,
+    log: [],
+    ...sizes,
+    ...times,
+  };
+}
+
+test('membership changes from before startup are not logged, and later ones are logged at each step', () => {
+  const told: string[] = [];
+  const watch = new MembershipChangeLogger({
+    emit: (event, fields) => void told.push(`${event} ${Object.values(fields).join()}`),
+  });
+  const members = (...actors: readonly number[]): { actor: number; node: string }[] =>
+    actors.map((actor) => ({ actor, node: `n${actor}` }));
+  const old = change(1, 'done');
+  watch.poll([old], members(1, 2));
+  for (const state of ['running', 'running', 'paused', 'running'] as const)
+    watch.poll([old, change(2, state)], members(1, 2, 3));
+  watch.poll([old, change(2, 'done'), change(3, 'done')], members(1, 3));
+  assert.deepEqual(told, [
+    'member-added n3',
+    'change-began 2,replace,n2,3,9',
+    'change-steered 2,paused',
+    'change-steered 2,running',
+    'change-ended 2,done,15',
+    'change-began 3,replace,n2,3,9',
+    'change-ended 3,done,15',
+    'member-removed n2',
+  ]);
+});

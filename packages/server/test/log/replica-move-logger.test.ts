@@ -1,0 +1,29 @@
+/**
+ * Tests that the use of spares is logged for a member that is down, but not for replicas that a membership change
+ * moves.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RingStats } from '@torc/node/admin/ring-api';
+import { ReplicaMoveLogger } from '../../src/log/replica-move-logger.ts';
+
+function eventsOf(isUp: boolean, changes: readonly Partial<RingStats['changes'][number]>[]): string[] {
+  const events: string[] = [];
+  const watch = new ReplicaMoveLogger({ emit: (event: string) => void events.push(event) });
+  for (const displaced of [{ n2: 5 }, {}]) {
+    watch.poll({ changes, members: [{ node: 'n2', isUp }], moves: { displaced } } as unknown as RingStats, 0);
+  }
+  return events;
+}
+
+test('no use of spares is logged for a live member whose replicas a membership change is moving', () => {
+  const both = ['replicas-displaced', 'replicas-returned'];
+  assert.deepEqual(eventsOf(true, [{ endedMs: null }]), []);
+  assert.deepEqual(eventsOf(false, [{ endedMs: null }]), both);
+  assert.deepEqual(eventsOf(true, [{ endedMs: 1 }]), both);
+});
+
+test('no use of spares is logged for a new member that has not been reached yet', () => {
+  assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'add', node: 'n2' }]), []);
+  assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'replace', node: 'n1', replacement: 'n2' }]), []);
+});

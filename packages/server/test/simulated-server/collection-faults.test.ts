@@ -1,0 +1,39 @@
+/** Commands on collections meet disk faults, on one node with virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { PlainClient } from './plain-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+test('a full disk accepts an HDEL that leaves only expiring fields, but no other write of the key', async () => {
+  const world = await RespWorld.open({});
+  const client = new PlainClient(world);
+  const ask = async (...commands: readonly string[]): Promise<string> => {
+    client.send(...commands);
+    await world.scheduler.runFor(20);
+    return client.replies.at(-1) ?? '';
+  };
+  await ask('HSET h kept 1 gone 2', 'HEXPIRE h 1000 FIELDS 1 kept');
+  world.fill(200);
+  assert.match(await ask(`SET k ${'v'.repeat(5000)}`), /^DISKFULL/);
+  assert.match(await ask('HSET h more 3'), /^DISKFULL/);
+  assert.match(await ask('HDEL h gone'), /^\W*1\W*$/);
+});
+
+test('a crash in the disk read of a sliced command is not an unhandled rejection', async () => {
+  const world = await RespWorld.open({ always: ['command-runs-long'] });
+  const client = new PlainClient(world);
+  client.send(`RPUSH list ${Array.from({ length: 2000 }, (_, n) => `element${n}`).join(' ')}`);
+  await world.scheduler.runFor(20);
+  const { engine } = world.server.node;
+  await world.scheduler.settle(engine.flush());
+  engine.parts.memtables.releaseLastFlushed();
+  engine.parts.records.clear();
+  engine.parts.cache.resize(0);
+  world.disk.onCrash(() => world.clock.kill());
+  client.send('LRANGE list 0 -1');
+  assert.equal(world.server.node.holds.all.length, 1);
+  world.disk.crash();
+  await setImmediate();
+  assert.equal(world.server.node.holds.all.length, 0);
+});

@@ -1,0 +1,31 @@
+/**
+ * Tests that a connection is closed if its input buffer is reclaimed for other clients while one of its commands is
+ * loading a key.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { coldValueOf } from './cold-keys.ts';
+import { RespWorld } from './resp-world.ts';
+import { PlainClient } from './plain-client.ts';
+
+test('a connection is closed if its input buffer is reclaimed while its command loads a key', async () => {
+  const world = await RespWorld.open({
+    cruelty: 1,
+    engine: { blockBytes: 256 },
+    disk: { faults: { laterMs: [50, 50] } },
+  });
+  const client = new PlainClient(world);
+  client.send(...Array.from({ length: 40 }, (_, n) => `SET k${n} ${coldValueOf(n)}`));
+  await world.scheduler.runFor(5000);
+  await world.scheduler.settle(world.node.flush());
+  const one = new PlainClient(world);
+  one.send('GET k1', ...Array.from({ length: 40 }, () => `ECHO ${'x'.repeat(1000)}`));
+  await world.scheduler.runFor(10);
+  assert.equal(one.replies.length, 0, 'its key is on the way');
+  // Simulate other clients that use up the whole memory budget for incomplete commands.
+  const others = { session: { noEvict: false } } as never;
+  world.server.inputMemory.changed(others, 0, 300 * 1024 * 1024, true);
+  world.server.inputMemory.changed(others, 300 * 1024 * 1024, 0, true);
+  await world.scheduler.runFor(10_000);
+  assert.ok(one.socket.ended, 'the node has closed its side');
+});

@@ -1,0 +1,263 @@
+/** Large commands, transactions and scripts continue over many turns, on one node with virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Refusal } from '@torc/base/errors';
+import { argsFrom } from '@torc/commands/args';
+import { encodeForwarded } from '@torc/commands/routing/wire-format';
+import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
+import { PlainClient } from './plain-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+/** `PlainClient` separates arguments by spaces, so a script's own spaces become tabs. */
+function evalOf(source: string, ...keys: string[]): string {
+  return ['EVAL', source.replaceAll(' ', '\t'), keys.length, ...keys].join(' ');
+}
+
+function words(count: number, word: (n: number) => string): string {
+  return Array.from({ length: count }, (_, n) => word(n)).join(' ');
+}
+
+function start(world: RespWorld, ...commands: string[]): PlainClient {
+  const client = new PlainClient(world, 64 * 1024 * 1024);
+  client.send(...commands);
+  return client;
+}
+
+async function answered(world: RespWorld, client: PlainClient, count: number): Promise<string[]> {
+  assert.ok(await world.scheduler.runUntil(() => client.replies.length >= count, 70_000));
+  return client.replies;
+}
+
+function ask(world: RespWorld, ...commands: string[]): Promise<string[]> {
+  return answered(world, start(world, ...commands), commands.length);
+}
+
+/** Every command that yields runs long, in tiny slices that take virtual time. */
+async function worldWithSets(): Promise<RespWorld> {
+  const world = await RespWorld.open({ always: ['tiny-slices', 'command-runs-long'] });
+  for (const key of ['a', 'b']) await ask(world, `ZADD ${key} ${words(3000, (n) => `${n} ${key}${n}`)}`);
+  return world;
+}
+
+/** Returns a function that gives the largest number of page lookups in one turn so far. */
+function watchTurns({ clock, node }: RespWorld): () => number {
+  const schedule = clock.onTurnEnd.bind(clock);
+  let [counted, largest] = [node.pageLookups, 0];
+  const count = (): number => {
+    largest = Math.max(largest, node.pageLookups - counted);
+    counted = node.pageLookups;
+    return largest;
+  };
+  clock.onTurnEnd = (callback) =>
+    schedule(() => {
+      count();
+      callback();
+    });
+  return count;
+}
+
+const UNION = ['MULTI', 'INCR n', 'ZUNIONSTORE out 2 a b', 'EXPIRE out 60', 'EXEC'];
+
+test('a large transaction is invisible until it ends, and delays only writes to its keys', async () => {
+  const world = await worldWithSets();
+  const client = start(world, ...UNION);
+  await world.scheduler.runFor(20);
+  const writer = start(world, 'INCR n');
+  assert.deepEqual(await ask(world, 'SET other 1', 'EXISTS n out', 'ZCARD a'), ['OK', '0', '3000']);
+  assert.equal(world.node.holds.all.length, 1);
+  assert.deepEqual(writer.replies, []);
+  assert.match((await answered(world, client, 5))[4] ?? '', /^\D*1\D+6000\D+1\D*$/);
+  assert.deepEqual(await answered(world, writer, 1), ['2']);
+  assert.deepEqual(await ask(world, 'ZCARD out', 'TYPE out'), ['6000', 'zset']);
+});
+
+test('the commands of a restarted transaction are counted once', async () => {
+  const world = await worldWithSets();
+  await ask(world, ...UNION);
+  const [stats = ''] = await ask(world, 'INFO commandstats');
+  for (const name of ['incr', 'zunionstore', 'expire', 'exec']) assert.match(stats, RegExp(`cmdstat_${name}:calls=1,`));
+});
+
+test('a long transaction holds its watched keys, and is aborted if one has changed', async () => {
+  const world = await worldWithSets();
+  const client = start(world, 'WATCH w', ...UNION);
+  await world.scheduler.runFor(20);
+  const writer = start(world, 'SET w 1', 'EXISTS out');
+  assert.match((await answered(world, client, 6))[5] ?? '', /6000/);
+  assert.deepEqual(await answered(world, writer, 2), ['OK', '1']);
+
+  const late = start(world, 'WATCH w');
+  await ask(world, 'SET w 2');
+  late.send('MULTI', `RPUSH list ${words(10_000, String)}`, 'EXEC', 'EXISTS list');
+  assert.deepEqual((await answered(world, late, 5)).slice(3), ['nothing', '0']);
+});
+
+test('a command that fails after many slices drops only its own writes', async () => {
+  const world = await worldWithSets();
+  await ask(world, `RPUSH list ${words(3000, String)}`, 'RPUSH list text');
+  const replies = await ask(world, 'MULTI', ...UNION.slice(1, 3), 'SORT list STORE out', 'INCR n', 'EXEC');
+  assert.match(replies[5] ?? '', /6000.*can't be converted into double.*2/s);
+  assert.deepEqual(await ask(world, 'ZCARD out', 'GET n'), ['6000', '2']);
+});
+
+test('a transaction of many small commands runs in slices, and keeps the database that it selects', async () => {
+  const world = await RespWorld.open();
+  const queue = Array.from({ length: 5000 }, () => 'INCR n');
+  const replies = await ask(world, 'MULTI', 'SELECT 1', ...queue, 'EXEC', 'GET n', 'SELECT 0', 'GET n');
+  assert.deepEqual(replies.slice(-3), ['5000', 'OK', 'nothing']);
+  assert.equal(world.probe.counts.get('command: runs in slices'), 1);
+});
+
+test('a large command in a script continues over many turns', async () => {
+  const world = await worldWithSets();
+  const largestTurn = watchTurns(world);
+  const script = "redis.call('INCR', 'n') return redis.call('ZUNIONSTORE', 'out', 2, 'a', 'b')";
+  assert.deepEqual(await ask(world, evalOf(script), 'GET n', 'ZCARD out'), ['6000', '1', '6000']);
+  assert.equal(world.probe.counts.get('script: runs in a worker'), 1);
+  assert.ok(largestTurn() < 1500, `${largestTurn()} page lookups in one turn`);
+});
+
+test('medium-sized commands of many clients are spread over several event-loop turns', async () => {
+  const world = await RespWorld.open();
+  for (let n = 0; n < 4; n += 1) await ask(world, `RPUSH list ${words(1000, () => 'e'.repeat(400))}`);
+  const lookupsBefore = world.node.pageLookups;
+  const largestTurn = watchTurns(world);
+  const clients = Array.from({ length: 90 }, () => start(world, 'LPOS list absent'));
+  for (const client of clients) assert.deepEqual(await answered(world, client, 1), ['nothing']);
+  assert.ok(largestTurn() < (world.node.pageLookups - lookupsBefore) / 3, `${largestTurn()} page lookups in one turn`);
+});
+
+test('a large write is not starved by more long readers than the node admits', async () => {
+  const world = await worldWithSets();
+  const reads = Array.from({ length: 50 }, () => 'ZRANGE a 0 499');
+  const readers = Array.from({ length: 12 }, () => start(world, ...reads));
+  await world.scheduler.runFor(5);
+  assert.deepEqual(await ask(world, 'ZUNIONSTORE a 2 a b'), ['6000']);
+  assert.ok(readers.every(({ replies }) => replies.length < reads.length));
+  for (const reader of readers) await answered(world, reader, reads.length);
+});
+
+for (const [clockName, workerRuns] of [
+  ['monotonicMs', undefined],
+  ['cpuMs', 1],
+] as const) {
+  const title = clockName === 'cpuMs' ? 'uses much CPU time moves to a worker' : 'only waits for a core stays inline';
+  test(`a script that ${title}`, async () => {
+    const world = await RespWorld.open();
+    const { clock, node } = world;
+    const read = node.keyspace.read.bind(node.keyspace);
+    let cpuMs = 0;
+    clock.cpuMs = () => cpuMs;
+    node.keyspace.read = (...args) => {
+      clock.block(10);
+      if (clockName === 'cpuMs') cpuMs += 10;
+      return read(...args);
+    };
+    assert.deepEqual(await ask(world, evalOf("for i = 1, 20 do redis.call('GET', 'k') end return 1")), ['1']);
+    assert.equal(world.probe.counts.get('script: runs in a worker'), workerRuns);
+  });
+}
+
+for (const [order, queue] of [
+  ['before', ['PERSIST k', 'ZUNIONSTORE out 2 a b']],
+  ['after', ['ZUNIONSTORE out 2 a b', 'PERSIST k']],
+] as const) {
+  test(`a key that a reader saw expired is not revived by a PERSIST ${order} a long command`, async () => {
+    const world = await worldWithSets();
+    await ask(world, 'SET k v PX 10');
+    const client = start(world, 'MULTI', ...queue, 'EXEC');
+    await world.scheduler.runFor(15);
+    assert.deepEqual(await ask(world, 'GET k'), ['nothing']);
+    assert.ok(world.node.holds.any);
+    await answered(world, client, 4);
+    assert.deepEqual(await ask(world, 'GET k', 'ZCARD out'), ['nothing', '6000']);
+  });
+}
+
+for (const [queue, read, expired] of [
+  [['HPERSIST h FIELDS 1 f', 'ZUNIONSTORE out 2 a b'], 'HGET h f', 'nothing'],
+  [['ZUNIONSTORE out 2 a b', 'HPERSIST h FIELDS 1 f'], 'HGET h f', 'nothing'],
+  [['HEXPIRE h 1000 FIELDS 1 f', 'ZUNIONSTORE out 2 a b'], 'HLEN h', '1'],
+] as const) {
+  test(`a field that ${read} has found expired is not revived by ${queue.join('; ')}`, async () => {
+    const world = await worldWithSets();
+    await ask(world, 'HSET h other v', 'HSETEX h PX 10 FIELDS 1 f v');
+    const client = start(world, 'MULTI', ...queue, 'EXEC');
+    await world.scheduler.runFor(15);
+    assert.deepEqual(await ask(world, read), [expired]);
+    assert.ok(world.node.holds.any);
+    await answered(world, client, 4);
+    assert.deepEqual(await ask(world, read, 'ZCARD out'), [expired, '6000']);
+  });
+}
+
+test('a long transaction is not restarted by the expiry of a field that it does not prolong', async () => {
+  const world = await worldWithSets();
+  await ask(world, 'HSETEX h EX 1000 FIELDS 1 kept v', 'HSETEX h PX 10 FIELDS 1 f v');
+  const client = start(world, 'MULTI', 'HPERSIST h FIELDS 1 kept', 'ZUNIONSTORE out 2 a b', 'EXEC');
+  await world.scheduler.runFor(15);
+  assert.deepEqual(await ask(world, 'HLEN h'), ['1']);
+  assert.deepEqual(
+    world.node.holds.all.map(({ isValid }) => isValid),
+    [true],
+  );
+  assert.match((await answered(world, client, 4))[3] ?? '', /\b1\W+6000/);
+});
+
+test('a large transaction keeps the consistency level that it sets', async () => {
+  const world = await worldWithSets();
+  const replies = await ask(
+    world,
+    'MULTI',
+    'ZUNIONSTORE out 2 a b',
+    'TORC.LEVEL WRITE all',
+    'EXEC',
+    'TORC.LEVEL READ one',
+  );
+  assert.match(replies[4] ?? '', /write\W+all/);
+});
+
+for (const [kind, command, reply] of [
+  ['long read', 'ZINTERCARD 2 a a', '3000'],
+  ['short write', 'EXPIRE a 1000', '1'],
+] as const) {
+  test(`a ${kind} is not starved by pipelines of long writes to its key`, async () => {
+    const world = await worldWithSets();
+    const writes = Array.from({ length: 20 }, () => `ZADD a ${words(300, (n) => `${n} a${n}`)} 1 a0`);
+    const writers = Array.from({ length: 2 }, () => start(world, ...writes));
+    await world.scheduler.runFor(2);
+    assert.deepEqual(await ask(world, command), [reply]);
+    assert.ok(writers.every(({ replies }) => replies.length < 5));
+    for (const writer of writers) await answered(world, writer, writes.length);
+  });
+}
+
+test('a command that runs leaderless does not reuse work that it prepared as leader', async () => {
+  const world = await RespWorld.open();
+  const { info } = world.server;
+  const runner = new ForwardedRunner(info, info.table);
+  const body = encodeForwarded(argsFrom(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
+  await world.scheduler.settle(Promise.resolve(runner.run(body, 0, 0)));
+  assert.ok(world.node.holds.any);
+  const copies = world.node.holds.open({});
+  copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof Promise)));
+  assert.equal(world.node.engine.valueCount(0), 0);
+});
+
+for (const [kind, last] of [
+  ['command', 'INCR n'],
+  ['script', evalOf("return redis.call('INCR', 'n')")],
+] as const) {
+  test(`a long transaction writes nothing if the disk is full for one ${kind} of it`, async (t) => {
+    const world = await worldWithSets();
+    const { engine } = world.node;
+    const client = start(world, 'MULTI', 'SET first 1', 'ZINTERCARD 2 a a', last, 'ZINTERCARD 2 a a', 'EXEC');
+    await world.scheduler.runFor(5);
+    const admit = t.mock.method(engine, 'admit', () => {
+      admit.mock.restore();
+      throw new Refusal('disk-full', 'the disk is full');
+    });
+    assert.match((await answered(world, client, 6))[5] ?? '', /^EXECABORT.*DISKFULL/);
+    assert.deepEqual(await ask(world, 'EXISTS first n'), ['0']);
+  });
+}

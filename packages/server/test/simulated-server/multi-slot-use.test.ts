@@ -1,0 +1,57 @@
+/** The record of the uses that sharding would affect, on a standalone node. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { USAGE_SAMPLING, USAGE_FILE } from '@torc/node/databases/usage-record';
+import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
+import { PlainClient } from './plain-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+async function run(world: RespWorld, ...commands: string[]): Promise<void> {
+  const client = new PlainClient(world);
+  client.send(...commands);
+  assert.ok(await world.scheduler.runUntil(() => client.replies.length === commands.length, 10_000));
+  await world.scheduler.settle(world.node.uses.save());
+}
+
+/** Restarts the node after a power loss. */
+function restarted(world: RespWorld): Promise<RespWorld> {
+  return RespWorld.open({ hasLedger: false, disk: { image: world.disk.snapshot('dropped') } });
+}
+
+test('a recorded multi-slot example has truncated, escaped keys and no values, and survives a restart', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  await run(world, 'MULTI', 'SELECT 2', `APPEND \x1b[2J\n\xff secret`, `APPEND ${'k'.repeat(1000)} secret`, 'EXEC');
+  const { uses } = (await restarted(world)).node;
+  assert.deepEqual(uses.of(2), world.node.uses.of(2));
+  assert.equal(uses.of(2).fails?.example, `MULTI of APPEND with keys '\\x1b[2J\\x0a\\xff' and '${'k'.repeat(40)}...'`);
+  assert.equal(uses.of(0).verdict, 'safe');
+});
+
+test('frequent multi-slot uses are sampled, and the first one after a reset is recorded', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
+  await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
+  assert.equal(example(), `MGET with keys 'a' and 'b${USAGE_SAMPLING.uses}'`);
+  await world.scheduler.runFor(USAGE_SAMPLING.windowMs);
+  await run(world, ...Array<string>(1000).fill('DEL a b'));
+  assert.equal(example(), "DEL with keys 'a' and 'b'");
+  await run(world, 'TORC.DB CLEARUSES 0', 'EXISTS a b');
+  assert.equal(example(), "EXISTS with keys 'a' and 'b'");
+});
+
+test('after a release without the record has run, multi-slot use is unknown until it is cleared', async () => {
+  const old = await RespWorld.open({ hasLedger: false });
+  old.node.engine.setState(STATE_BOOT_COUNT, old.node.identity.boot + 1);
+  const world = await restarted(await restarted(old));
+  assert.equal(world.node.uses.of(0).verdict, 'unknown');
+  await run(world, 'TORC.DB CLEARUSES 0');
+  const { uses } = (await restarted(world)).node;
+  assert.deepEqual([uses.of(0).verdict, uses.of(1).verdict], ['safe', 'unknown']);
+});
+
+test('a damaged record makes multi-slot use unknown, and does not stop the node', async () => {
+  const world = await RespWorld.open({ hasLedger: false });
+  await run(world, 'RENAME a b');
+  world.disk.flipBit(USAGE_FILE, 20, 0);
+  assert.equal((await restarted(await restarted(world))).node.uses.of(0).verdict, 'unknown');
+});

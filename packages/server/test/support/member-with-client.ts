@@ -1,0 +1,49 @@
+/** A `InProcessMember` with one client, whose commands and replies are lines of text. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { CommandTable } from '@torc/commands/table/command-table';
+import type { RequestOutcome } from '@torc/node/request';
+import { RespConnection } from '../differential/pair.ts';
+import { line as textOf } from '../differential/reply-tree.ts';
+import { InProcessMember } from './in-process-member.ts';
+
+export class MemberWithClient implements AsyncDisposable {
+  readonly node: InProcessMember;
+  readonly #folder: string;
+  readonly #line: RespConnection;
+
+  private constructor(node: InProcessMember, folder: string, line: RespConnection) {
+    this.node = node;
+    this.#folder = folder;
+    this.#line = line;
+  }
+
+  static async begin(table?: CommandTable): Promise<MemberWithClient> {
+    const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
+    const node = await InProcessMember.start({ dataDirectory: join(folder, 'data'), table });
+    return new MemberWithClient(node, folder, await RespConnection.open(node.port));
+  }
+
+  /** Sends the commands in one socket write, and returns their replies. Arguments are separated by spaces. */
+  async ask(...commands: readonly string[]): Promise<string[]> {
+    const replies = await this.#line.send(commands.map((command) => command.split(' ')));
+    return replies.map((reply) => textOf(reply));
+  }
+
+  /** Stops intercepting commands, so that they run normally. */
+  stopIntercepting(): void {
+    this.node.leaders.interceptor = (_command, _ended, carry) => carry();
+  }
+
+  /** Makes every later command end with `outcome` without being run. */
+  endAll(outcome: RequestOutcome): void {
+    this.node.leaders.interceptor = (_command, ended) => ended(outcome);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#line.socket.destroy();
+    await this.node[Symbol.asyncDispose]();
+    await rm(this.#folder, { recursive: true, force: true });
+  }
+}

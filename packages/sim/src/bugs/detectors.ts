@@ -1,0 +1,518 @@
+/**
+ * Maps each planted bug to the check that detects it. A detector is a run of the real code that must
+ * report a violation with the bug enabled, and none without it.
+ */
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { CRASH_MOMENTS } from '../disk/operations.ts';
+import { OneKeyModel, type DisabledVersioningRules } from '../models/one-key.ts';
+import { SimRandom } from '../random.ts';
+import { AgreementRun } from '../agreement/agreement-run.ts';
+import { ClusterRun } from '../cluster/cluster-run.ts';
+import { generatePlan } from '../cluster/plan-generator.ts';
+import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
+import { runGossip } from '../gossip/gossip-run.ts';
+import { runReplicationOnEngines } from '../replication/engine-replication-run.ts';
+import { ReplicationRun } from '../replication/replication-run.ts';
+import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
+import { EngineRun } from '../runs/engine-run.ts';
+import { TruncationRun } from '../runs/truncation-run.ts';
+import { BitFlipRun } from '../runs/bit-flip-run.ts';
+import { NodeRun } from '../runs/node-run.ts';
+import {
+  FLUSH_STEP_WEIGHTS,
+  COMPACTION_FAULT_STEP_WEIGHTS,
+  DISK_FAULT_STEP_WEIGHTS,
+  type StepWeights,
+} from '../runs/script.ts';
+import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
+import { runEmptyShardingWorkload } from '../workloads/empty-database-sharding.ts';
+import { runPageCollectorWorkload } from '../workloads/page-collector.ts';
+import { type ContendedCollectionsOptions, runContendedCollections } from '../workloads/contended-collections.ts';
+import { runCrashCatchUpWorkload } from '../workloads/crash-catch-up.ts';
+import { runPartitionSplitWorkload } from '../workloads/partition-split.ts';
+import { runReplicaRebuildWorkload } from '../workloads/replica-rebuild.ts';
+import { runStalledMovesWorkload } from '../workloads/stalled-replica-moves.ts';
+import { runHintedOverwriteWorkload } from '../workloads/hinted-overwrite.ts';
+import { runMemberRemovalWorkload } from '../workloads/member-removal.ts';
+import { runPatchReplicationWorkload } from '../workloads/patch-replication.ts';
+import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
+import { runPubSubWorkload } from '../workloads/pubsub.ts';
+import { runRenameWhileSharding } from '../workloads/rename-while-sharding.ts';
+import { runMerkleCatchUpWorkload } from '../workloads/merkle-catch-up.ts';
+import { runOutdatedDiskScenario, runOnlineShardingWorkload } from '../workloads/online-sharding.ts';
+import { runRollingUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
+import {
+  runLaggingFollowerHintScenario,
+  runRolledBackWriteScenario,
+  runRolledBackHintScenario,
+} from '../workloads/replication-scenarios.ts';
+import { runListCopyWorkload } from '../workloads/list-copy.ts';
+import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
+
+export interface BugDetector {
+  readonly name: string;
+  /** Relative cost of one run, charged against the run budget of `detectPlantedBugs`. */
+  readonly cost: number;
+  /**
+   * Runs the check with this random seed, and returns the violations found. `planted` lists the bugs to inject: either
+   * the bug under test, or none.
+   */
+  run(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]>;
+}
+
+/**
+ * Checks the durability and causality of a node under crashes, full disks, failing syncs, kills and clock jumps. The
+ * node has either few keys with long histories, or many keys in many tables.
+ */
+const nodeRun = nodeRunOf((seed) => (seed % 2 === 0 ? COMPACTION_FAULT_STEP_WEIGHTS : DISK_FAULT_STEP_WEIGHTS));
+
+/** The single-node check `nodeRun`, with memtable flushes running in the background. */
+const flushingRun = nodeRunOf(() => FLUSH_STEP_WEIGHTS);
+
+function nodeRunOf(weightsOf: (seed: number) => StepWeights): BugDetector {
+  return {
+    name: 'node run: durability and causality',
+    cost: 1,
+    async run(seed, planted) {
+      const random = new SimRandom(seed).fork('bug run');
+      const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
+      return (await new NodeRun({ seed, steps: 80, weights: weightsOf(seed), planted, crash }).run()).violations;
+    },
+  };
+}
+
+/** Runs a whole ring under faults, and checks its replies and its state after the faults are healed. */
+const clusterRun: BugDetector = {
+  name: 'ring run: answers and replicas',
+  cost: 1,
+  async run(seed, planted) {
+    const plan = generatePlan({
+      seed,
+      operations: 400,
+      pace: 'trickle',
+      dcs: 1,
+      takesDisks: false,
+      changes: 0,
+      hasCollections: false,
+    });
+    return (await new ClusterRun({ plan, planted }).run()).violations;
+  },
+};
+
+/** Checks that subscribers hear only of committed writes. Other violations are side effects of the planted bugs. */
+const publishingRun: BugDetector = {
+  name: 'pub/sub run: messages follow commits',
+  cost: 1,
+  async run(seed, planted) {
+    return (await runPubSubWorkload(seed, planted)).violations.filter((what) => what.includes('not committed'));
+  },
+};
+
+const copyingRun: BugDetector = {
+  name: 'sliced copies: whole, or not at all',
+  cost: 1,
+  run: async (seed, planted) => (await runListCopyWorkload(seed, planted)).violations,
+};
+
+const collectingRun: BugDetector = {
+  name: 'collector run: whole trees, no unreachable page',
+  cost: 1,
+  run: runPageCollectorWorkload,
+};
+const hintedCollections: BugDetector = {
+  name: 'hint run: strings replace collections',
+  cost: 1,
+  run: runHintedOverwriteWorkload,
+};
+
+function patchingRun(story: Parameters<typeof runPatchReplicationWorkload>[0]): BugDetector {
+  return {
+    name: `patches, ${story}: replicas are equal`,
+    cost: 10,
+    run: async (seed, planted) => (await runPatchReplicationWorkload(story, seed, planted)).violations,
+  };
+}
+
+const blockingRun: BugDetector = {
+  name: 'blocking run: no lost element or wake-up',
+  cost: 1,
+  run: async (seed, planted) => (await runBlockingPopWorkload({ seed, planted, faults: ['crash'] })).violations,
+};
+
+const pipeliningRun: BugDetector = {
+  name: 'pipeline run: commands take effect in order',
+  cost: 1,
+  run: async (seed, planted) => (await runPipelineOrderWorkload({ seed, planted })).violations,
+};
+
+const scriptingRun: BugDetector = {
+  name: 'script run: once, or not at all if killed',
+  cost: 1,
+  run: async (seed, planted) => (await runLuaScriptWorkload(seed, planted)).violations,
+};
+
+/**
+ * Compares a bare storage engine, including its open snapshots, against an in-memory map. Odd seeds also corrupt
+ * tables.
+ */
+const engineRun: BugDetector = {
+  name: 'engine run: equal to the model',
+  cost: 1,
+  async run(seed, planted) {
+    return (await new EngineRun({ seed, steps: 80, flips: seed % 2 === 1, planted }).run()).violations;
+  },
+};
+
+/** Corrupts each byte of a small data directory in turn. */
+const flips: BugDetector = {
+  name: 'bit flips: the right value or an error',
+  cost: 50,
+  async run(seed, planted) {
+    return (await new BitFlipRun(seed, seed % 2 === 0, planted).run()).violations;
+  },
+};
+
+/** Truncates each file of a cleanly closed data directory in turn. */
+const cuts: BugDetector = {
+  name: 'files cut short: the right value or an error',
+  cost: 10,
+  async run(seed, planted) {
+    return (await new TruncationRun(seed, planted).run()).violations;
+  },
+};
+
+/** Runs the model of one replicated key (`models/one-key.ts`) with one versioning rule disabled. */
+function model(broken: DisabledVersioningRules): BugDetector {
+  return {
+    name: 'one-key model: causality',
+    cost: 1,
+    run(seed, planted) {
+      const options = { replicas: 3, steps: 30, broken: planted.length > 0 ? broken : {} };
+      return Promise.resolve(new OneKeyModel(new SimRandom(seed), options).run());
+    },
+  };
+}
+
+/**
+ * Runs the replication protocol over a small in-memory store. Checks linearizability, and that replicas end up equal.
+ */
+const leaderRun = leaderRunOf({});
+
+function leaderRunOf(ring: Partial<ReplicationRunOptions>): BugDetector {
+  return {
+    name: 'leader run: linearizable',
+    cost: 0.1,
+    run(seed, planted) {
+      const options = { seed, ...clusterShapeForSeed(seed), ...ring, planted };
+      return Promise.resolve(new ReplicationRun(options).run().violations);
+    },
+  };
+}
+
+/**
+ * Wraps a check so that it reports only linearizability violations. Used for deliberately injected bugs that also
+ * disrupt elections as a side effect.
+ */
+function staleOnly(detector: BugDetector): BugDetector {
+  return {
+    ...detector,
+    run: async (seed, planted) =>
+      (await detector.run(seed, planted)).filter((what) => what.includes('not linearizable')),
+  };
+}
+
+/**
+ * A replication simulation whose initial data was written in the leaderless format of earlier releases. The run is
+ * short, because the initial data is soon overwritten.
+ */
+const oldRun = leaderRunOf({ isOld: true, steps: 400 });
+
+/** The replication simulation, run on real storage engines. */
+const engineLeaderRun: BugDetector = {
+  name: 'leader run on engines: linearizable',
+  cost: 1,
+  async run(seed, planted) {
+    const { violations } = await runReplicationOnEngines({ seed, planted });
+    return violations;
+  },
+};
+
+const gossipRun: BugDetector = {
+  name: 'gossip run: detection and recovery',
+  cost: 1,
+  run: (seed, planted) => Promise.resolve(runGossip(seed, planted)),
+};
+
+const agreementRun: BugDetector = {
+  name: 'agreement run: one topology for each epoch',
+  cost: 1,
+  run: (seed, planted) => new AgreementRun(seed, planted).run(),
+};
+
+const returningFollower: BugDetector = {
+  name: 'a follower returns: replicas are equal',
+  cost: 10,
+  run: runMerkleCatchUpWorkload,
+};
+
+const crashedRing: BugDetector = {
+  name: 'nodes crash: replicas are equal',
+  cost: 10,
+  run: async (seed, planted) => (await runCrashCatchUpWorkload(seed, planted)).violations,
+};
+
+const filledReplica: BugDetector = {
+  name: 'a replica is filled: records and counts are equal',
+  cost: 10,
+  run: async (seed, planted) => (await runReplicaRebuildWorkload({ seed, planted })).violations,
+};
+
+const doublingRing: BugDetector = {
+  name: 'partitions double: no write is lost',
+  cost: 10,
+  run: async (seed, planted) => (await runPartitionSplitWorkload({ seed, planted, hasFaults: true })).violations,
+};
+
+const changingLayout: BugDetector = {
+  name: 'layouts change: no write is lost',
+  cost: 10,
+  run: async (seed, planted) => (await runEmptyShardingWorkload({ seed, planted, hasFaults: true })).violations,
+};
+
+const switchingRing: BugDetector = {
+  name: 'layouts switch under cuts: every replica has every write',
+  cost: 10,
+  run: async (seed, planted) =>
+    (await runOnlineShardingWorkload({ seed, planted, members: 3, changes: 6, faults: ['cut'] })).violations,
+};
+
+const hinderedMoves: BugDetector = {
+  name: 'moves under cuts: one step at a time',
+  cost: 10,
+  run: runStalledMovesWorkload,
+};
+
+const leavingMember: BugDetector = {
+  name: 'a member leaves: no write is lost',
+  cost: 10,
+  run: runMemberRemovalWorkload,
+};
+
+const resurrectionRun: BugDetector = {
+  name: 'resurrection run: deletes hold',
+  cost: 5,
+  run: (seed, planted) =>
+    new ResurrectionRun(
+      seed,
+      RESURRECTION_SCENARIOS[seed % RESURRECTION_SCENARIOS.length] ?? RESURRECTION_SCENARIOS[0],
+      planted,
+    ).run(),
+};
+
+function contended(
+  type: ContendedCollectionsOptions['type'],
+  nodes = 3,
+  ...faults: ContendedCollectionsOptions['faults']
+): BugDetector {
+  return {
+    name: 'collections: linearizable, with valid trees',
+    cost: 5,
+    run: (seed, planted) => runContendedCollections({ seed, planted, type, nodes, faults }),
+  };
+}
+
+const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
+  'ack-before-sync': nodeRun,
+  'sync-result-ignored': nodeRun,
+  'stamp-reused-after-restart': nodeRun,
+  'lineage-floor-not-raised': nodeRun,
+  'delta-instead-of-record': model({ deltas: true }),
+  'checksum-over-body-only': flips,
+  'short-write-not-continued': nodeRun,
+  'tail-not-rewritten': nodeRun,
+  'directory-not-synced': nodeRun,
+  'log-dropped-before-table-is-named': nodeRun,
+  'damage-cut-as-tail': flips,
+  'full-disk-batch-kept-in-memory': nodeRun,
+  'replaced-records-not-restored': nodeRun,
+  'plain-counter-clock': model({ plainCounters: true }),
+  'table-directory-not-synced': nodeRun,
+  'table-removed-before-the-manifest': nodeRun,
+  'block-checksum-skipped': engineRun,
+  'filter-false-negative': nodeRun,
+  'tombstone-dropped-above-older': nodeRun,
+  'memtable-dropped-before-its-table': nodeRun,
+  'replay-stops-at-bad-frame': flips,
+  'scan-skips-moved-keys': engineRun,
+  'frozen-memtable-called-durable': flushingRun,
+  'collector-trusts-queue': collectingRun,
+  'collector-ignores-hold': collectingRun,
+  'collector-leaves-expired-head': collectingRun,
+  'collector-does-not-sweep': collectingRun,
+  'collection-id-reused': collectingRun,
+  'merge-drops-a-sibling': clusterRun,
+  'wall-clock-as-stamp': clusterRun,
+  'damage-read-as-absent': engineRun,
+  'clean-end-forgotten': cuts,
+  'leader-position-rises': leaderRun,
+  'leader-lower-terms-taken': leaderRun,
+  'leader-worse-copy-leads': leaderRun,
+  'leader-lease-ignored': staleOnly(leaderRunOf({ nodes: 3, replicaCount: 3, pace: 0.08 })),
+  'leader-answers-early': leaderRun,
+  'leader-counts-before-join': leaderRun,
+  'leader-apart-unnamed': leaderRun,
+  'leader-left-unnamed': leaderRunOf({ nodes: 5, replicaCount: 5 }),
+  'leader-inventory-unpromised': leaderRunOf({ nodes: 5, replicaCount: 5 }),
+  'leader-join-without-backlog': leaderRun,
+  'leader-join-without-tail': leaderRun,
+  'catch-up-without-missed-keys': leaderRunOf({ hasShortBacklogs: true }),
+  'leader-reads-unconfirmed': leaderRun,
+  'leader-lost-disk-votes': leaderRun,
+  'leader-commands-forgotten': leaderRun,
+  'leader-undone-replies-kept': {
+    name: 'an undone command: linearizable',
+    cost: 300,
+    run: (_, planted) => Promise.resolve(runRolledBackWriteScenario(planted)),
+  },
+  'doubling-leaves-hints': doublingRing,
+  'leader-ignores-database-layout': changingLayout,
+  'layout-change-trusts-first-check': changingLayout,
+  'switch-trusts-majority': switchingRing,
+  'switch-without-freeze': switchingRing,
+  'switch-keeps-outdated-disk': {
+    name: 'a disk from before a switch: rebuilt',
+    cost: 10,
+    run: runOutdatedDiskScenario,
+  },
+  'rename-ignores-relocation': {
+    name: 'renamed collections are sharded: no page is lost',
+    cost: 10,
+    run: async (seed, planted) =>
+      (await runRenameWhileSharding({ seed, planted, members: 3, hasCrashes: false })).violations,
+  },
+  'transfer-misses-changes': filledReplica,
+  'imported-values-not-counted': filledReplica,
+  'leader-names-outlive-copy': {
+    name: 'an undone hint: not lost',
+    cost: 300,
+    run: (_, planted) => Promise.resolve(runRolledBackHintScenario(planted)),
+  },
+  'leader-hints-taken-early': leaderRun,
+  'leader-hints-let-go-early': {
+    name: 'a lagging follower: keeps its hint',
+    cost: 300,
+    run: (_, planted) => Promise.resolve(runLaggingFollowerHintScenario(planted)),
+  },
+  'hint-dropped-at-first-error': leaderRun,
+  'leader-log-not-kept': engineLeaderRun,
+  'leader-tail-forgotten': engineLeaderRun,
+  'history-ends-at-bookmark': crashedRing,
+  'leader-horizon-without-hints': leaderRun,
+  'leader-old-copies-alike': oldRun,
+  'leader-old-copies-not-gathered': oldRun,
+  'move-counted-unfilled': hinderedMoves,
+  'move-before-last-in-force': hinderedMoves,
+  'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, replicaCount: 3 })),
+  'move-two-steps-at-once': leavingMember,
+  'member-removed-acknowledges': leavingMember,
+  'collections-ignore-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runRollingUpgradeWorkload },
+  'hint-carries-head': hintedCollections,
+  'string-keeps-collection-type': hintedCollections,
+  'tree-of-keys-only': returningFollower,
+  'trees-at-different-positions': returningFollower,
+  'topology-vote-not-durable': agreementRun,
+  'topology-lower-term-accepted': agreementRun,
+  'topology-lost-disk-votes': agreementRun,
+  'topology-open-proposal-ignored': agreementRun,
+  'topology-used-before-majority': agreementRun,
+  'topology-lost-epochs-reused': agreementRun,
+  'topology-voter-in-two-groups': agreementRun,
+  'detector-on-wall-clock': gossipRun,
+  'accusation-undeniable': gossipRun,
+  'tombstone-purged-by-age': resurrectionRun,
+  'hint-below-horizon-merged': resurrectionRun,
+  'ring-replies-not-counted': clusterRun,
+  'message-leaves-before-commit': publishingRun,
+  'event-leaves-before-commit': publishingRun,
+  'build-sets-head-early': copyingRun,
+  'page-changes-without-head': contended('hash'),
+  // With other replicas, repair would remove the pages that a crashed leader has stored alone.
+  'head-and-pages-in-two-entries': contended('list', 1, 'crash-inside'),
+  'dropped-write-set-leaves-write': contended('list'),
+  'detached-member-found-in-index': contended('zset'),
+  'script-runs-twice-after-failover': scriptingRun,
+  'killed-script-leaves-writes': scriptingRun,
+  'patch-ignores-base': patchingRun('a follower differs'),
+  'patch-sent-to-joining-follower': patchingRun('a follower gets pieces'),
+  'patch-first-in-memtable': patchingRun('a follower flushes'),
+  'join-omits-tail-pages': patchingRun('a leader is cut off'),
+  'copy-answers-between-pieces': patchingRun('a follower gets pieces'),
+  'timeout-overtakes-take': blockingRun,
+  'two-takes-at-once': blockingRun,
+  'waiter-not-renewed': blockingRun,
+  'long-reply-not-kept': blockingRun,
+  'pipeline-overtakes-paused-command': pipeliningRun,
+  'pipelined-read-runs-again-after-write': pipeliningRun,
+};
+
+export interface DetectionResult {
+  readonly bug: PlantedBug;
+  readonly detector: string;
+  /** Number of runs up to and including the one that detected the bug; 0 if none did. */
+  readonly runs: number;
+  readonly seed: number;
+  readonly verdict: string;
+}
+
+/** Maps each bug to a seed that has exposed it before. */
+export type SeedsByBug = Readonly<Partial<Record<PlantedBug, number>>>;
+
+/**
+ * Checks that the simulator detects each deliberately injected ("planted") bug. For each bug, its check is run with
+ * successive seeds, until a run reports a violation or the budget of `maxRuns` runs is spent.
+ *
+ * If `known` has a seed that exposed the bug before, that seed is tried first, as one extra run. `onProgress` reports
+ * progress: it is called before each run, with the number of bugs completed.
+ */
+export async function* detectPlantedBugs(
+  bugs: readonly PlantedBug[],
+  maxRuns: number,
+  known: SeedsByBug = {},
+  onProgress: (done: number) => void = () => {},
+): AsyncGenerator<DetectionResult> {
+  for (const [at, bug] of bugs.entries()) {
+    yield await detectPlantedBug(bug, maxRuns, known[bug], (share) => onProgress(at + share));
+  }
+}
+
+async function detectPlantedBug(
+  bug: PlantedBug,
+  maxRuns: number,
+  known: number | undefined,
+  onProgress: (share: number) => void,
+): Promise<DetectionResult> {
+  const detector = DETECTORS[bug];
+  let runs = 0;
+  for (const seed of seedsToTry(known, maxRuns / detector.cost)) {
+    onProgress((runs * detector.cost) / (maxRuns + detector.cost));
+    runs += 1;
+    const [verdict] = await detector.run(seed, [bug]);
+    if (verdict === undefined) continue;
+    const [without] = await detector.run(seed, []);
+    if (without !== undefined)
+      return {
+        bug,
+        detector: detector.name,
+        runs: 0,
+        seed,
+        verdict: `also fails without the bug, seed ${seed}: ${without}`,
+      };
+    return { bug, detector: detector.name, runs, seed, verdict };
+  }
+  return { bug, detector: detector.name, runs: 0, seed: -1, verdict: `not detected in ${maxRuns} runs` };
+}
+
+function* seedsToTry(known: number | undefined, maxRuns: number): Generator<number> {
+  if (known !== undefined) yield known;
+  for (let seed = 0; seed < maxRuns; seed += 1) if (seed !== known) yield seed;
+}

@@ -1,0 +1,280 @@
+/** Injects the faults of a plan into a running cluster, and ends each one after its duration. */
+import { openChanges } from '@torc/cluster/moves/open-changes';
+import type { LossMode } from '../disk/loss.ts';
+import type { SimRandom } from '../random.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import {
+  type MembershipChangeKind,
+  DATA_LOSS_FAULTS,
+  type Fault,
+  type FaultKind,
+  isMembershipChange,
+} from './fault-plan.ts';
+import { isFullyRecovered } from './convergence.ts';
+import { SimOperator } from './operator.ts';
+import type { SimMember } from './sim-member.ts';
+
+/** Maximum random delay before a node that crashed by itself is restarted. */
+const REVIVE_MS = 800;
+
+/**
+ * The kinds of fault whose only effect is to make nodes unreachable. The cluster must serve requests again within
+ * `FAILOVER_MS` of such a fault.
+ */
+const CLEAN: ReadonlySet<FaultKind> = new Set(['kill', 'power', 'rack-lost', 'dc-lost', 'stop', 'cut']);
+const FAILOVER_MS = 1000;
+/**
+ * Time allowed for the nodes to reconnect after any fault ends, or after a fault begins whose kind is not in `CLEAN`.
+ */
+const RECONNECT_MS = 5000;
+/**
+ * Time allowed for the initial connections. The first attempt between data centres may be lost, and is only retried
+ * after its timeout.
+ */
+const FIRST_DIALS_MS = 2000;
+
+export class FaultInjector {
+  readonly injected: Fault[] = [];
+  readonly operator: SimOperator;
+  readonly #world: ClusterWorld;
+  readonly #random: SimRandom;
+  /** The active faults, keyed by the function that ends each. */
+  readonly #ends = new Map<() => void, Fault>();
+  /** The hosts on the two sides of each network partition. */
+  readonly #sides = new WeakMap<Fault, readonly (readonly string[])[]>();
+  #initialMemberCount = 0;
+  #steadyFromMs = FIRST_DIALS_MS;
+  #isHealed = false;
+  /** The member whose disk has a flipped bit. */
+  #corruptedMember: SimMember | undefined;
+
+  constructor(world: ClusterWorld, random: SimRandom) {
+    this.#random = random;
+    this.#world = world;
+    this.operator = new SimOperator(world, random.fork('operator'));
+  }
+
+  begin(faults: readonly Fault[]): void {
+    const { members, scheduler } = this.#world;
+    this.#initialMemberCount = members.length;
+    for (const fault of faults) {
+      scheduler.at(scheduler.nowMs() + fault.atMs, () => {
+        if (!this.#isHealed) this.#inject(fault);
+      });
+    }
+    this.#restartCrashed();
+  }
+
+  /** Ends every fault and starts every node. Settles when all of them run. */
+  async heal(): Promise<void> {
+    const { members, network } = this.#world;
+    this.#isHealed = true;
+    for (const end of this.#ends.keys()) end();
+    network.heal();
+    for (const { host } of members) network.powerOn(host);
+    for (const member of members) {
+      member.disk.armCrash(undefined);
+      member.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      member.disk.faults.heal();
+      member.revive('process');
+    }
+    await Promise.all(members.map((member) => member.start()));
+    await this.operator.rest();
+  }
+
+  /**
+   * Returns the running members that the member `from` has been able to reach without interruption since the time
+   * `sinceMs`. Returns undefined if the injected faults make the answer uncertain.
+   */
+  reachable(from: SimMember, sinceMs: number): readonly SimMember[] | undefined {
+    const { members } = this.#world;
+    const holding = [...this.#ends.values()];
+    if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
+    if (sinceMs < Math.max(this.#world.network.slowedUntilMs, this.#world.changedAtMs + RECONNECT_MS)) return undefined;
+    // Report reachability as unknown if `from` is leaving the ring or has been removed. A leaving node accepts no
+    // hinted writes, and a removed node cannot reach any member.
+    if (
+      from.member?.ring.isDraining === true ||
+      !this.#world.topology.members.some(({ actor }) => actor === from.actor)
+    )
+      return undefined;
+    const isShaky = ({ disk, member }: SimMember): boolean =>
+      disk.crashed !== undefined || (member !== undefined && !isFullyRecovered(member));
+    if (members.some(isShaky)) return undefined;
+    const sides = holding.flatMap((fault) => (fault.kind === 'cut' ? [this.#sides.get(fault) ?? []] : []));
+    // A node that joined during a network partition was assigned to neither side, so it can reach both. Report
+    // reachability as unknown in that case.
+    if (sides.some((both) => members.some(({ host }) => !both.flat().includes(host)))) return undefined;
+    return members.filter(
+      ({ host, member }) =>
+        member !== undefined && sides.flat().every((side) => side.includes(host) === side.includes(from.host)),
+    );
+  }
+
+  /**
+   * Maps a member index in the fault plan to a current member. The mapping shifts by one for each node that joins, so
+   * that new nodes are hit by faults too.
+   */
+  #memberAt(place: number): SimMember {
+    const { departed, members } = this.#world;
+    const turns = members.length + departed.length - this.#initialMemberCount;
+    return members[(place + turns) % members.length] as SimMember;
+  }
+
+  #change(fault: Fault, kind: MembershipChangeKind, member: SimMember): void {
+    if (kind === 'replace-node') {
+      member.crash('process');
+      this.#scheduleEnd({ ...fault, lastsMs: 4 * fault.lastsMs }, () => void member.start());
+    }
+    if (kind === 'pause-change') this.#scheduleEnd(fault, () => this.operator.resumeAll());
+    this.operator.ask(kind, member);
+  }
+
+  #unsettle(forMs: number): void {
+    this.#world.slack.wake();
+    this.#steadyFromMs = Math.max(this.#steadyFromMs, this.#world.scheduler.nowMs() + forMs);
+  }
+
+  /**
+   * Periodically restarts nodes that died by themselves: from a crash during a disk operation, or a stopped commit log.
+   */
+  #restartCrashed(): void {
+    const { scheduler, members } = this.#world;
+    if (this.#isHealed) return;
+    for (const member of members) {
+      if (member.disk.crashed === undefined) continue;
+      this.#unsettle(RECONNECT_MS);
+      member.revive(this.#random.pick<'process' | LossMode>(['process', 'random', 'dropped', 'torn-last']));
+      void member.start();
+    }
+    scheduler.at(scheduler.nowMs() + 50 + this.#random.fraction() * REVIVE_MS, () => this.#restartCrashed());
+  }
+
+  #inject(fault: Fault): void {
+    const { members, network } = this.#world;
+    const member = this.#memberAt(fault.node);
+    const names = [...new Set(fault.side.map((at) => this.#memberAt(at).host))];
+    const others = members.map(({ host }) => host).filter((host) => !names.includes(host));
+    this.#world.trace.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
+    if (!DATA_LOSS_FAULTS.has(fault.kind)) this.injected.push(fault);
+    this.#unsettle(CLEAN.has(fault.kind) ? FAILOVER_MS : RECONNECT_MS);
+    this.#sides.set(fault, [names, others]);
+    if (isMembershipChange(fault.kind)) return this.#change(fault, fault.kind, member);
+    switch (fault.kind) {
+      case 'kill':
+        member.crash('process');
+        return this.#scheduleEnd(fault, () => void member.start());
+      case 'power':
+        member.crash(fault.loss);
+        return this.#scheduleEnd(fault, () => void member.start());
+      case 'power-all':
+        for (const one of members) one.crash(fault.loss);
+        return this.#scheduleEnd(fault, () => members.forEach((one) => void one.start()));
+      case 'rack-lost':
+      case 'dc-lost': {
+        const lost = members.filter(
+          ({ dc, rack }) => dc === member.dc && (fault.kind === 'dc-lost' || rack === member.rack),
+        );
+        for (const one of lost) one.crash(fault.loss);
+        return this.#scheduleEnd(fault, () => lost.forEach((one) => void one.start()));
+      }
+      case 'crash-inside':
+        member.disk.armCrash({ operation: member.disk.operations + 1 + (fault.lastsMs % 20), moment: 'during' });
+        return undefined;
+      case 'stop':
+        void member.stop();
+        return this.#scheduleEnd(fault, () => void member.start());
+      case 'cut':
+        return this.#scheduleEnd(fault, network.cut(names, others, cutKindOf(fault)).heal);
+      case 'cut-one-way':
+        return this.#scheduleEnd(fault, network.cutOneWay(names, others, cutKindOf(fault)).heal);
+      case 'reset':
+        return network.reset([member.host]);
+      case 'slow-link':
+        return this.#scheduleEnd(fault, network.slow(names, others, { latencyFactor: 20, bandwidthFactor: 0.01 }).heal);
+      case 'slow-disk':
+        member.disk.faults.set({ laterMs: [5, 80] });
+        return this.#scheduleEnd(fault, () => member.disk.faults.set({ laterMs: [0, 0.2] }));
+      case 'full-disk':
+        member.disk.capacityBytes = member.disk.usedBytes() + 200;
+        return this.#scheduleEnd(fault, () => {
+          member.disk.capacityBytes = Number.POSITIVE_INFINITY;
+        });
+      case 'clock-jump':
+        return member.clock.jumpWall(fault.ms);
+      case 'stall':
+        return member.clock.block(Math.min(fault.lastsMs, 1500));
+      case 'disk-lost':
+      case 'disk-copy':
+      case 'bit-rot':
+        return this.#injectDataLoss(fault, member);
+    }
+  }
+
+  /** Injects a fault that destroys stored data. */
+  #injectDataLoss(fault: Fault, member: SimMember): void {
+    if (fault.kind === 'disk-lost') {
+      this.#replaceDisk(fault, member, 0, () => member.loseDisk());
+    } else if (fault.kind === 'disk-copy') {
+      const copy = member.copyDisk();
+      const boot = member.member?.node.identity.boot ?? Number.POSITIVE_INFINITY;
+      member.crash('process');
+      void member.start();
+      this.#scheduleEnd(fault, () => this.#replaceDisk(fault, member, boot, () => member.restoreDisk(copy)));
+    } else if (this.#mayLose(member, 0) && member.corruptTable(this.#random)) {
+      this.#corruptedMember = member;
+      this.injected.push(fault);
+    }
+  }
+
+  #replaceDisk(fault: Fault, member: SimMember, knownBoot: number, replace: () => void): void {
+    if (!this.#mayLose(member, knownBoot)) {
+      this.#world.trace.note(() => `${member.id} keeps its disk: not now`);
+      return;
+    }
+    this.injected.push(fault);
+    replace();
+    void member.start();
+  }
+
+  /**
+   * Whether the loss of this member's disk may be injected now. The conditions are:
+   * - Only one disk is lost at a time.
+   * - Every partition has at least two replicas, or at least three during a membership change.
+   * - The member's peers will detect the loss (`recovery-status.ts`). They do so when the member restarts with a lower
+   *   boot counter than they last saw. So every other node must be running, and must have seen a counter above
+   *   `knownBoot`, the boot counter on the replacement disk.
+   */
+  #mayLose(member: SimMember, knownBoot: number): boolean {
+    const { members, topology } = this.#world;
+    const least = openChanges(topology).length > 0 ? 3 : 2;
+    const hasFew = topology.classes.some(({ placements }) =>
+      placements.some(({ replicas }) => replicas.filter(({ counted }) => counted).length < least),
+    );
+    if (this.#isHealed || hasFew || !members.includes(member)) return false;
+    // Once a bit flip has been injected on one member's disk, do not inject data loss on any other member. The
+    // simulator cannot tell when the corruption has been repaired, and a second loss before then could destroy a
+    // majority of the replicas.
+    if (this.#corruptedMember !== undefined && this.#corruptedMember !== member) return false;
+    const others = members.filter((one) => one !== member);
+    return others.every(({ member: other }) => {
+      const heard = other?.peerBoots.of(member.actor)?.boot ?? 0;
+      return isFullyRecovered(other) && heard > knownBoot;
+    });
+  }
+
+  #scheduleEnd(fault: Fault, end: () => void): void {
+    const { scheduler } = this.#world;
+    const ending = (): void => {
+      this.#unsettle(RECONNECT_MS);
+      if (this.#ends.delete(ending)) end();
+    };
+    this.#ends.set(ending, fault);
+    scheduler.at(scheduler.nowMs() + fault.lastsMs, ending);
+  }
+}
+
+/** Chooses whether a network partition drops packets silently or refuses connections. */
+function cutKindOf({ ms }: Fault): 'stall' | 'refuse' {
+  return ms > 0 ? 'refuse' : 'stall';
+}

@@ -1,0 +1,233 @@
+/**
+ * Generates the plan for a seed. There are three timing patterns ("paces"), because each finds bugs that the others
+ * miss:
+ *
+ * - `dense`: about a minute in which operations and faults are close together.
+ * - `bursts`: bursts of operations, with idle minutes in which periodic background work runs.
+ * - `trickle`: a few operations per client every few seconds, with one fault per round.
+ *
+ * A fourth pace, `hours`, is used only on request. It lasts for hours, with a fault in most minutes.
+ */
+import type { Level } from '@torc/base/consistency-level';
+import { COLLECTION_TYPES } from './collections/command-generator.ts';
+import { SimRandom } from '../random.ts';
+import { generateMembershipChanges, generateFaults, type Fault, isMembershipChange } from './fault-plan.ts';
+import type {
+  ClientPlan,
+  ClusterPlan,
+  CollectionsPlan,
+  MemberPlan,
+  RequestTimingPlan,
+  ClusterShapePlan,
+  WorkloadPlan,
+} from './plan.ts';
+
+export const DEFAULT_TRAFFIC_PATTERNS = ['dense', 'bursts', 'trickle'] as const;
+/** The workload timing patterns that can be requested explicitly. */
+export const TRAFFIC_PATTERNS = ['dense', 'bursts', 'trickle', 'hours'] as const;
+export type TrafficPattern = (typeof TRAFFIC_PATTERNS)[number];
+
+export interface GeneratePlanOptions {
+  readonly seed: number;
+  /** Total number of client operations. */
+  readonly operations?: number;
+  /** Number of faults. The default grows with the simulated duration. */
+  readonly faults?: number;
+  /** The timing pattern of the workload. Default: chosen by the seed. */
+  readonly pace?: TrafficPattern;
+  /** Number of data centres. Default: chosen by the seed. */
+  readonly dcs?: 1 | 2 | 3;
+  /** Whether faults may destroy stored data. Default: chosen by the seed. */
+  readonly takesDisks?: boolean;
+  /** Number of membership changes. Default: chosen by the seed. */
+  readonly changes?: number;
+  /** Whether further clients use collections. Default: chosen by the seed. */
+  readonly hasCollections?: boolean;
+  /** Whether the layout of database 0 keeps changing. Default: false. */
+  readonly changesLayout?: boolean;
+}
+
+const CLIENTS = 8;
+const OPERATIONS = 2200;
+const KEYS = 12;
+const DENSE_PAUSE_MS = 12;
+/**
+ * Estimated duration of a client operation, without the pause between operations. `NEAR_MS` applies to a cluster in one
+ * data centre, and `FAR_MS` to a cluster in several.
+ */
+const NEAR_MS = 20;
+const FAR_MS = 160;
+const MINUTE_MS = 60_000;
+/** Operations per client in each round of the `trickle` pace. */
+const TRICKLE = 4;
+
+/** Whether a run of this seed by the tools changes layouts even if that was not requested. */
+export function seedChangesSharding(seed: number): boolean {
+  return seed % 4 === 3;
+}
+
+export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
+  const { seed, operations = OPERATIONS } = options;
+  const random = new SimRandom(seed).fork('plan');
+  const shape = generateShape(random.fork('shape'), options.dcs);
+  const dcs = [...new Set(shape.members.map(({ dc }) => dc))];
+  const name = options.pace ?? random.fork('pace').pick([...DEFAULT_TRAFFIC_PATTERNS, 'trickle'] as const);
+  const each = Math.ceil(operations / CLIENTS);
+  const tookMs = dcs.length > 1 ? FAR_MS : NEAR_MS;
+  const rounds = Math.ceil(each / TRICKLE);
+  const minutes = 2 + random.fraction() * 2;
+  const lastsMs = {
+    dense: each * (DENSE_PAUSE_MS + tookMs),
+    bursts: minutes * MINUTE_MS,
+    trickle: rounds * random.pick([700, 1500, 3000, 7000]),
+    hours: minutes * 60 * MINUTE_MS,
+  }[name];
+  const pace = paceOf(name, random.fork('bursts'), each, lastsMs);
+  const workload: WorkloadPlan = {
+    keys: KEYS,
+    pace,
+    hasScripts: random.fork('scripts').chance(0.5),
+    clients: Array.from({ length: CLIENTS }, (_, n) => generateClient(random.fork(`client ${n}`), n, each, dcs)),
+    ...generateCollections(random.fork('collections'), each, options.hasCollections),
+  };
+  const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
+  const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
+  const within = { withinMs: lastsMs, takesDisks };
+  const drawn = generateFaults(random.fork('faults'), shape.members.length, count, within);
+  const burstMs = pace.burst * (DENSE_PAUSE_MS + tookMs);
+  const faults = drawn.map((fault) =>
+    fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
+  );
+  const share = name === 'hours' ? 0.2 : random.fork('members').pick([0, 0.1, 0.2, 0.4]);
+  const changeCount = options.changes ?? Math.ceil(share * count);
+  faults.push(...generateMembershipChanges(random.fork('changes'), faults, changeCount, takesDisks));
+  const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
+  // The downtime after which a member's replicas move to other members. It is usually short enough for ordinary faults
+  // to trigger moves.
+  const spareAfterMs = random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]);
+  faults.sort((a, b) => a.atMs - b.atMs);
+  // In half of the plans that have membership changes, start the cluster with too few partitions. This forces it to
+  // split partitions.
+  const doubles = faults.some(({ kind }) => isMembershipChange(kind)) && random.fork('doubling').chance(0.5);
+  const few = doubles ? { partitionBits: shape.partitionBits - 2, partitionsPerMember: 4 } : {};
+  const layout = random.fork('layout').chance(0.2) ? { isUnsharded: true } : {};
+  const whole = { ...shape, ...few, ...layout, tombstoneGraceMs, spareAfterMs };
+  return {
+    format: 1,
+    seed,
+    shape: whole,
+    workload,
+    faults,
+    ...generateLayoutChanges(random, lastsMs, options),
+  };
+}
+
+function generateLayoutChanges(
+  random: SimRandom,
+  lastsMs: number,
+  options: GeneratePlanOptions,
+): { layoutEveryMs?: number } {
+  if (options.changesLayout !== true) return {};
+  return { layoutEveryMs: Math.ceil(Math.max(300, lastsMs / random.fork('layout pace').pick([10, 30, 60]))) };
+}
+
+function generateCollections(random: SimRandom, each: number, isWanted?: boolean): { collections?: CollectionsPlan } {
+  if (!(isWanted ?? random.fork('wanted').chance(0.75))) return {};
+  const hasTinyPages = random.chance(0.8);
+  const operations = Math.ceil(each / 2);
+  return {
+    collections: { clients: 3, operations, types: COLLECTION_TYPES, hasQueues: true, hasTinyPages, engineScale: 4 },
+  };
+}
+
+/** Usually one data centre with three to five nodes; for some seeds, two or three data centres. */
+function generateShape(random: SimRandom, given: 1 | 2 | 3 | undefined): ClusterShapePlan {
+  const dcs = given ?? random.pick([1, 1, 1, 1, 1, 1, 2, 3] as const);
+  const each = dcs === 1 ? random.pick([3, 3, 4, 5]) : dcs === 2 ? 3 : random.pick([1, 2]);
+  // With only three racks, each rack holds one replica, so few members could take over a failed member's replica.
+  // Larger rings therefore usually get one rack per node.
+  const racks = each > 3 && random.fork('racks').chance(0.7) ? each : 3;
+  const members = Array.from({ length: dcs * each }, (_, n): MemberPlan => {
+    return { id: `n${n + 1}`, host: `h${n + 1}`, rack: `r${n % racks}`, dc: `d${Math.floor(n / each) + 1}` };
+  });
+  // The number of replicas in data centre `n`. A single data centre gets 3. Two data centres get 3 and 2. With three
+  // data centres, each gets one replica per node.
+  const replicaCountIn = (n: number): number => (dcs === 1 ? 3 : dcs === 2 ? 3 - n : each);
+  const copies = Array.from({ length: dcs }, (_, n) => ({ dc: `d${n + 1}`, copies: replicaCountIn(n) }));
+  return {
+    members,
+    partitionBits: random.pick([3, 4]),
+    copies,
+    otherCopies: Math.min(1 + random.below(5), members.length),
+    isCruel: dcs === 1 && random.chance(0.25),
+  };
+}
+
+function paceOf(name: TrafficPattern, random: SimRandom, each: number, lastsMs: number): RequestTimingPlan {
+  if (name === 'dense') return { pauseMs: DENSE_PAUSE_MS, burst: 0, everyMs: 0 };
+  const bursts = name === 'bursts' ? random.pick([5, 7, 9]) : Math.ceil(each / TRICKLE);
+  return { pauseMs: DENSE_PAUSE_MS, burst: Math.ceil(each / bursts), everyMs: Math.floor(lastsMs / bursts) };
+}
+
+/** Consistency levels to pick from: mostly those that need a majority, plus one weaker and one stronger level. */
+const MIXED: readonly Level[] = ['quorum', 'strict', 'quorum', 'one', 'all'];
+const COUNTS: readonly Level[] = ['one', 'two', 'three', 1, 2, 'all'];
+const PLACES: readonly Level[] = ['local_one', 'local_quorum', 'local_quorum', 'each_quorum', 'quorum'];
+
+type ClientKind = 'mixed' | 'strict' | 'weak' | 'counts' | 'places';
+
+function generateClient(random: SimRandom, n: number, operations: number, dcs: readonly string[]): ClientPlan {
+  const name = `c${n}`;
+  const near: readonly ClientKind[] = ['mixed', 'strict', 'weak', 'counts'];
+  const kinds = dcs.length > 1 ? [...near, 'places' as const, 'places' as const, 'places' as const] : near;
+  // With a single data centre, at least half of the clients pick their consistency levels from the list `MIXED`.
+  // Several clients then contend for keys at the same consistency levels.
+  const kind = n < CLIENTS / 2 && dcs.length === 1 ? 'mixed' : random.pick(kinds);
+  const dc = dcs.length > 1 && random.chance(0.75) ? random.pick(dcs) : null;
+  const plain = { name, operations, dc, hurry: 0.1 };
+  switch (kind) {
+    case 'mixed':
+      return { ...plain, reads: MIXED, writes: MIXED };
+    case 'strict':
+      return { ...plain, reads: ['strict'], writes: ['strict'] };
+    case 'weak':
+      return { ...plain, reads: ['one'], writes: ['one', 'quorum'] };
+    case 'counts':
+      return { ...plain, reads: COUNTS, writes: COUNTS };
+    case 'places':
+      return { ...plain, reads: PLACES, writes: PLACES };
+  }
+}
+
+interface Span {
+  readonly pace: RequestTimingPlan;
+  readonly burstMs: number;
+  readonly lastsMs: number;
+  readonly isLong: boolean;
+}
+
+/**
+ * Adjusts a randomly generated fault to suit the workload and the cluster. If the load comes in bursts, half of the
+ * faults are moved into a burst. In long simulations some faults last longer. With several data centres, half of the
+ * network partitions isolate a whole data centre.
+ */
+function fitted(
+  fault: Fault,
+  random: SimRandom,
+  { members }: ClusterShapePlan,
+  { pace, burstMs, lastsMs, isLong }: Span,
+): Fault {
+  let { kind, atMs, lastsMs: holdsMs, side } = fault;
+  if (pace.burst > 0 && random.chance(0.5)) {
+    const burst = random.below(Math.max(1, Math.floor(lastsMs / pace.everyMs)));
+    atMs = Math.max(0, Math.floor(burst * pace.everyMs + (random.fraction() * 1.2 - 0.1) * burstMs));
+  }
+  if (isLong && random.chance(0.3)) holdsMs = Math.floor(holdsMs * (2 + random.fraction() * 18));
+  const dc = members[fault.node]?.dc;
+  const isFar = members.some((member) => member.dc !== dc);
+  if (kind === 'dc-lost' && !isFar) kind = 'power';
+  if (isFar && side.length > 0 && random.chance(0.5)) {
+    side = members.flatMap((member, at) => (member.dc === dc ? [at] : []));
+  }
+  return { ...fault, kind, atMs, lastsMs: holdsMs, side };
+}

@@ -1,0 +1,54 @@
+/** Simulates an operator who keeps asking for the other layout of database 0, and sometimes cancels the change. */
+import type { Timer } from '@torc/base/ports/clock';
+import { layoutOf } from '@torc/cluster/topology/database-layout';
+import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { DatabaseApi } from '@torc/node/admin/database-api';
+import type { SimRandom } from '../random.ts';
+import { LWW_DB } from './buckets.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import { callMembershipApi } from './operator.ts';
+
+/** The probability that the operator interferes with a change that is still unfinished. */
+const IMPATIENCE = 0.15;
+
+export class SimShardingOperator {
+  readonly #world: ClusterWorld;
+  readonly #random: SimRandom;
+  readonly #pendingRequests: Promise<unknown>[] = [];
+  #timer: Timer | undefined;
+
+  constructor(world: ClusterWorld, random: SimRandom) {
+    this.#world = world;
+    this.#random = random;
+  }
+
+  begin(everyMs: number): void {
+    this.#timer = this.#world.clock.setTimer(this.#random.below(2 * everyMs), () => {
+      this.#ask();
+      this.begin(everyMs);
+    });
+  }
+
+  /** Resolves when the last request has been answered. Its change may still be running. */
+  async end(): Promise<void> {
+    this.#timer?.cancel();
+    await Promise.all(this.#pendingRequests);
+  }
+
+  #ask(): void {
+    const [{ members, topology, trace }, random] = [this.#world, this.#random];
+    const at = random.pick(members);
+    const isChanging = layoutRequestsOf(topology).length > 0;
+    if (at.member === undefined || (isChanging && !random.chance(IMPATIENCE))) return;
+    const cancels = isChanging && random.chance(0.5);
+    const layout = layoutOf(topology, LWW_DB) === 'sharded' ? 'unsharded' : 'sharded';
+    const asking = callMembershipApi<unknown>(at, (growth) => {
+      const api = new DatabaseApi(at.running, growth, at.clock);
+      return cancels ? api.cancel([LWW_DB]) : api.changeLayout([LWW_DB], layout, 0);
+    });
+    const text = (answer: unknown): string => (Array.isArray(answer) ? 'done' : JSON.stringify(answer));
+    this.#pendingRequests.push(
+      asking.then((answer) => trace.note(() => `${cancels ? 'cancel' : layout} at ${at.id}: ${text(answer)}`)),
+    );
+  }
+}

@@ -1,0 +1,65 @@
+/** Tests that no write is lost in a rebalance that moves most replicas, including all three of some partitions. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { openChanges } from '@torc/cluster/moves/open-changes';
+import { partnerCounts } from '@torc/cluster/placement/copysets';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { convergenceProblems } from '../../src/cluster/convergence.ts';
+import { callMembershipApi } from '../../src/cluster/operator.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+
+const WITHIN_MS = 120_000;
+const STRICT = { db: 0, isPlain: true, level: 'strict' } as const;
+
+function rowsOf({ classes }: Topology): number[][] {
+  return classes.flatMap(({ placements }) => placements.map(({ replicas }) => replicas.map(({ actor }) => actor)));
+}
+
+test('a rebalance that moves most replicas loses no write, even if a member crashes', async () => {
+  const racks = Array.from({ length: 13 }, () => 'r');
+  const { world, random, violations } = createSmallRing(Number(process.env['TORC_SEED'] ?? 1), 'regrouping', {
+    racks,
+    partitionBits: 6,
+  });
+  const [first, ...others] = world.members as [SimMember, ...SimMember[]];
+  const before = rowsOf(world.topology);
+  const acknowledged: string[] = [];
+  let writes = 0;
+  const write = async (): Promise<void> => {
+    writes += 1;
+    const key = `key-${writes}`;
+    const { outcome } = await world.settle(first.ask({ ...STRICT, kind: 'write', key, value: key }));
+    if (outcome === 'applied') acknowledged.push(key);
+  };
+  await world.start();
+  await world.pass(1000);
+  while (writes < 200) await write();
+  await world.settle(callMembershipApi(first, (growth) => growth.apply({ kind: 'rebalance' })));
+  const victim = random.pick(others);
+  for (let ms = 0; ms < WITHIN_MS && convergenceProblems(world, []).length > 0; ms += 50) {
+    if (ms === 1000) {
+      assert.equal(openChanges(world.topology).length, 1, 'the crash comes while replicas move');
+      victim.crash('dropped');
+    }
+    if (ms === 2000) await world.settle(victim.start());
+    await write();
+    await world.pass(50);
+  }
+  assert.deepEqual(
+    [
+      ...violations,
+      ...convergenceProblems(
+        world,
+        acknowledged.map((key) => ({ db: 0, key })),
+      ),
+    ],
+    [],
+  );
+  const after = rowsOf(world.topology);
+  assert.ok(Math.max(...partnerCounts(after).values()) <= 8);
+  assert.ok(after.some((row, partition) => row.every((actor) => !before[partition]?.includes(actor))));
+  assert.ok(acknowledged.length > 200);
+  for (const key of acknowledged)
+    assert.deepEqual((await world.settle(first.ask({ ...STRICT, kind: 'read', key }))).values, [key]);
+});

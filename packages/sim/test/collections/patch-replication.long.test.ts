@@ -1,0 +1,24 @@
+/** The replication of patches on a simulated ring. `npm run bugs` shows that these runs detect the planted bugs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PATCH_SCENARIOS, runPatchReplicationWorkload } from '../../src/workloads/patch-replication.ts';
+
+const BRANCHES: Partial<Record<(typeof PATCH_SCENARIOS)[number], string>> = {
+  'a follower flushes': 'follower: a patch is logged whole',
+  'a follower differs': 'leader: a follower is compared',
+  'a follower gets pieces': 'leader: a follower is copied',
+  'nodes crash': 'follower: a patch is logged whole',
+};
+
+for (const scenario of PATCH_SCENARIOS) {
+  test(`replicas end up equal when ${scenario}`, async () => {
+    const { violations, reached } = await runPatchReplicationWorkload(
+      scenario,
+      Number(process.env['TORC_SEED'] ?? 1),
+      [],
+    );
+    assert.deepEqual(violations, []);
+    const branch = BRANCHES[scenario];
+    if (branch !== undefined) assert.ok(reached.has(branch), `${branch} was not reached`);
+  });
+}

@@ -1,0 +1,44 @@
+/**
+ * Decides whether compaction may drop a record. The caller must also ensure that no older table has the key, because
+ * dropping the record would resurrect the older version.
+ */
+import { CodecError, DamageError } from '@torc/base/errors';
+import { decodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
+import { isLive } from '@torc/base/record/visibility';
+import type { TorcRecord } from '@torc/base/record/record';
+import { siblingCount, winnerIsLive, winnerStamp } from '@torc/base/record/encoded-record';
+
+/**
+ * Says which records a compaction may drop. A record may be dropped if every version in it meets both of these
+ * conditions:
+ * - The version is a tombstone, or has expired by the time `wallMs`.
+ * - The version's timestamp is at most `horizon`.
+ */
+export interface PurgeRule {
+  /** A tombstone or expired value may be dropped only if its hybrid logical clock timestamp is at most this. */
+  readonly horizon: number;
+  /** The time for expiry checks, in ms since 1970. */
+  readonly wallMs: number;
+}
+
+/**
+ * Whether the rule allows a record to be dropped. The record is fully decoded only if it has concurrent versions and
+ * the winning version may be dropped. Throws a `DamageError` if the record is invalid.
+ */
+export function isPurgeable(recordBytes: Uint8Array, start: number, end: number, rule: PurgeRule): boolean {
+  if (end - start < RECORD_HEADER_BYTES) throw new DamageError('a stored record', start, 'it is too short');
+  if (winnerIsLive(recordBytes, start, rule.wallMs) || winnerStamp(recordBytes, start) > rule.horizon) return false;
+  if (siblingCount(recordBytes, start) === 1) return true;
+  const { siblings } = decodeStored(recordBytes, start, end);
+  return siblings.every((sibling) => !isLive(sibling, rule.wallMs) && sibling.dot.stamp <= rule.horizon);
+}
+
+/** Decodes a stored record, reporting a decoding error as damage. */
+function decodeStored(bytes: Uint8Array, start: number, end: number): TorcRecord {
+  try {
+    return decodeRecord(bytes, start, end);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    throw new DamageError('a stored record', start, error.message);
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Paces a job in the worker. Between pieces of work it checks the control buffer, aborts if requested, sleeps to keep
+ * to the rate limit, and yields to the worker's other jobs.
+ */
+import { ExecutorError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import { ABORT_FLAG_INDEX, COMPACTION_RATE_INDEX, SCRUB_RATE_INDEX, PAUSE_FLAG_INDEX } from './job-codec.ts';
+
+/** Polling interval while the job is paused for a flush. */
+const YIELD_MS = 2;
+
+/** Maximum length of one sleep, so that a rate change takes effect soon. */
+const MAX_PAUSE_MS = 250;
+
+export class JobThrottle {
+  readonly #clock: Clock;
+  readonly #control: Int32Array;
+  readonly #yields: boolean;
+  readonly #ownRate: number | undefined;
+  /**
+   * `#rate` is the current rate limit. `#bytes` counts the bytes processed under that limit since the time `#beganMs`.
+   */
+  #rate = 0;
+  #beganMs: number;
+  #bytes = 0;
+
+  /**
+   * If `yields` is true, the job is rate-limited and pauses for more urgent jobs. Only a scrub job passes `ownRate`,
+   * its rate limit in bytes per second (0 for no limit). The engine can override that limit through the shared
+   * `control` buffer.
+   */
+  constructor(clock: Clock, control: SharedArrayBuffer, yields: boolean, ownRate?: number) {
+    this.#clock = clock;
+    this.#control = new Int32Array(control);
+    this.#yields = yields;
+    this.#ownRate = ownRate;
+    this.#rate = this.#rateNow();
+    this.#beganMs = clock.monotonicMs();
+  }
+
+  /**
+   * The job calls this after each piece of work, with the number of bytes processed. It sleeps as long as the rate
+   * limit requires, and throws if the job has been aborted.
+   */
+  async throttle(bytes: number): Promise<void> {
+    this.#throwIfAborted();
+    this.#bytes += bytes;
+    let aheadMs = this.#aheadMs();
+    do {
+      await this.#pause(Math.min(Math.max(aheadMs, 0), MAX_PAUSE_MS));
+      this.#throwIfAborted();
+      aheadMs = this.#aheadMs();
+    } while (aheadMs >= 1);
+    while (this.#yields && Atomics.load(this.#control, PAUSE_FLAG_INDEX) !== 0) {
+      await this.#pause(YIELD_MS);
+      this.#throwIfAborted();
+      // Restart the rate measurement. Otherwise the paused time would count as unused allowance and permit a burst.
+      this.#beganMs = this.#clock.monotonicMs();
+      this.#bytes = 0;
+    }
+  }
+
+  /** Returns how long the job must sleep, in ms, to stay within its rate limit. */
+  #aheadMs(): number {
+    const [rate, nowMs] = [this.#rateNow(), this.#clock.monotonicMs()];
+    if (rate !== this.#rate) {
+      // The rate limit has changed, so restart the measurement. If the job has processed more bytes than the old limit
+      // allowed so far, carry the excess over.
+      const paidBytes = this.#rate === 0 ? this.#bytes : (this.#rate * (nowMs - this.#beganMs)) / 1000;
+      this.#bytes = Math.max(this.#bytes - paidBytes, 0);
+      this.#rate = rate;
+      this.#beganMs = nowMs;
+    }
+    const dueMs = rate > 0 && this.#yields ? (this.#bytes / rate) * 1000 : 0;
+    return dueMs - (nowMs - this.#beganMs);
+  }
+
+  #rateNow(): number {
+    if (this.#ownRate === undefined) return Atomics.load(this.#control, COMPACTION_RATE_INDEX);
+    return Atomics.load(this.#control, SCRUB_RATE_INDEX) || this.#ownRate;
+  }
+
+  #throwIfAborted(): void {
+    if (Atomics.load(this.#control, ABORT_FLAG_INDEX) !== 0) throw new ExecutorError('the engine is closing');
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#clock.setTimer(ms, resolve);
+    });
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Tests that running compactions and scrubs follow the rate set by the node's scheduler, but are never throttled so
+ * much that writers would wait.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+import { compactionRate, JobRateLimits } from '../../src/background/job-rate-limits.ts';
+import { writePressureOf } from '../../src/background/pressure.ts';
+import { CONTROL_BUFFER_BYTES, COMPACTION_RATE_INDEX, SCRUB_RATE_INDEX } from '../../src/jobs/job-codec.ts';
+import { JobThrottle } from '../../src/jobs/job-throttle.ts';
+
+const AT_EASE = { runs: 4, isDiskFull: false, isAwaited: false };
+
+test('compaction is unthrottled at 10 runs or on a full disk, and gets its full rate when awaited', () => {
+  assert.equal(compactionRate(1000, 0.25, AT_EASE), 250);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
+  assert.equal(writePressureOf({ runs: 10, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }), 0);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, isDiskFull: true }), 0);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
+  assert.equal(compactionRate(0, 0.25, AT_EASE), 0);
+});
+
+for (const [job, word, ownRate] of [
+  ['compaction', COMPACTION_RATE_INDEX, undefined],
+  ['scrub', SCRUB_RATE_INDEX, 1000],
+] as const) {
+  test(`a running ${job} applies a new rate only to later bytes, and stops polling when it ends`, async () => {
+    const scheduler = new Scheduler();
+    const clock = new SimClock(scheduler);
+    const control = new SharedArrayBuffer(CONTROL_BUFFER_BYTES);
+    const rates = new JobRateLimits(clock);
+    let asked = 0;
+    rates.share = (): number => {
+      asked += 1;
+      return clock.monotonicMs() < 10_000 ? 1 : 0.25;
+    };
+    const run = async (): Promise<void> => {
+      const pace = new JobThrottle(clock, control, true, ownRate);
+      for (let bytes = 0; bytes < 11_000; bytes += 50) await pace.throttle(50);
+    };
+    await scheduler.settle(
+      rates.pace(job, (share) => void Atomics.store(new Int32Array(control), word, 1000 * share), run),
+    );
+    assert.ok(Math.abs(clock.monotonicMs() - 14_000) < 1000, String(clock.monotonicMs()));
+    const askedAtEnd = asked;
+    await scheduler.runFor(10_000);
+    assert.equal(asked, askedAtEnd);
+  });
+}

@@ -1,0 +1,97 @@
+/**
+ * Reports the elections that no fault caused. It polls each node's count of the terms that it has begun as leader.
+ *
+ * The effects of a fault outlast it, because preferred leaders regain their partitions only after they have caught up.
+ * So a calm period begins once all faults have ended and every node leads the partitions for which it is preferred.
+ * Every term that begins in a calm period is reported, including hand-overs.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Status } from '@torc/server/status';
+import type { Machine, Pause } from './machine.ts';
+
+const POLL_MS = 500;
+
+/** A calm period begins after this time even if leaders keep changing, since the faults no longer explain that. */
+const MAX_SETTLE_MS = 90_000;
+
+/** An election is reported with each node's longest pause in this time before it. */
+const CAUSE_MS = 3000;
+
+type Watched = Pick<Machine, 'name' | 'status' | 'pauses'>;
+
+export class ElectionMonitor {
+  /** One line for each poll that found new terms in a calm period. */
+  readonly unprovoked: string[] = [];
+  /** The total length of the calm periods. */
+  calmMs = 0;
+  readonly #machines: readonly Watched[];
+
+  constructor(machines: readonly Watched[]) {
+    this.#machines = machines;
+  }
+
+  /** Waits for the ring to settle, and then watches it for `ms`. No fault may be injected meanwhile. */
+  async watch(ms: number, signal: AbortSignal): Promise<void> {
+    const giveUpMs = performance.now() + MAX_SETTLE_MS;
+    let before = await this.#poll();
+    while (!before.every(isSettled) && performance.now() < giveUpMs && !signal.aborted) {
+      await sleep(POLL_MS);
+      before = await this.#poll();
+    }
+    const [beganMs, earlierMs] = [performance.now(), this.calmMs];
+    while (this.calmMs - earlierMs < ms && !signal.aborted) {
+      const sinceMs = Date.now();
+      await sleep(POLL_MS);
+      const now = await this.#poll();
+      this.#compare(before, now, sinceMs);
+      before = now.map((status, at) => status ?? before[at]);
+      this.calmMs = earlierMs + performance.now() - beganMs;
+    }
+  }
+
+  #poll(): Promise<(Status | undefined)[]> {
+    return Promise.all(this.#machines.map((machine) => machine.status()));
+  }
+
+  #compare(before: readonly (Status | undefined)[], now: readonly (Status | undefined)[], sinceMs: number): void {
+    const gains = this.#machines.flatMap(({ name }, at) => {
+      const terms = termsOf(now[at]) - termsOf(before[at]);
+      return terms > 0 ? [`${name} became leader of ${terms} partitions (${causesOf(before[at], now[at])})`] : [];
+    });
+    if (gains.length === 0) return;
+    const pauses = this.#machines.flatMap((machine) => {
+      const recent = machine.pauses().filter(({ endMs }) => endMs >= sinceMs - CAUSE_MS);
+      const [longest] = recent.sort((a, b) => b.ms - a.ms);
+      return longest === undefined ? [] : [`${machine.name} ${pauseText(longest)}`];
+    });
+    const cause = pauses.length === 0 ? 'no node paused' : pauses.join(', ');
+    this.unprovoked.push(`${new Date().toISOString()} without a fault, ${gains.join(', ')}; ${cause}`);
+  }
+}
+
+export function pauseText({ ms, cpuMs }: Pause): string {
+  return `paused for ${ms} ms (${cpuMs} ms of CPU time)`;
+}
+
+/** NaN if the node did not answer. */
+function termsOf(status: Status | undefined): number {
+  return status?.ring?.leaders?.terms ?? Number.NaN;
+}
+
+/** An election may have been counted one poll before its term began, in which case the totals are shown. */
+function causesOf(before: Status | undefined, now: Status | undefined): string {
+  const earlier = before?.ring?.leaders?.elections ?? {};
+  const risen = Object.entries(now?.ring?.leaders?.elections ?? {}).filter(
+    ([cause, count]) => count !== earlier[cause],
+  );
+  return risen.map(([cause]) => cause).join(', ') || `so far ${JSON.stringify(earlier)}`;
+}
+
+function isSettled(status: Status | undefined): boolean {
+  const { actor, leaders, members = [] } = status?.ring ?? {};
+  if (leaders === undefined || leaders.leaderless > 0 || Object.values(leaders.behind).some((count) => count > 0)) {
+    return false;
+  }
+  const own = members.find((member) => member.actor === actor);
+  return leaders.leads === own?.firstSeats && members.every(({ isUp, fillingSeats }) => isUp && fillingSeats === 0);
+}

@@ -1,0 +1,69 @@
+/**
+ * A load generator connection for etcd's gRPC API. Each Put or Range call is an HTTP/2 stream, and a pipeline is a
+ * group of concurrent calls on one connection. A Range is linearizable by default. The protobuf fields are encoded by
+ * hand to keep the client's CPU cost low. Their numbers are from etcd's `api/etcdserverpb/rpc.proto`:
+ *
+ *     message PutRequest    { bytes key = 1; bytes value = 2; }
+ *     message RangeRequest  { bytes key = 1; }
+ *     message RangeResponse { ...; repeated KeyValue kvs = 2; int64 count = 4; }
+ *     message KeyValue      { ...; bytes value = 5; }
+ */
+import { once } from 'node:events';
+import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
+import { REPLY_TIMEOUT_MS, keyNameOf, type ConnectionOpener, valueForKey } from './load-connection.ts';
+
+const COUNT_IS_ONE = Buffer.of(4 << 3, 1);
+const HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
+/** Size of a message's prefix: a compression flag and the length. */
+const PREFIX_BYTES = 5;
+
+export const openEtcdConnection: ConnectionOpener = async (port, valueBytes) => {
+  const session = connect(`http://127.0.0.1:${port}`);
+  await once(session, 'connect');
+  // Pending calls fail with the same error, so it can be ignored here.
+  session.on('error', () => {});
+  session.setTimeout(REPLY_TIMEOUT_MS, () =>
+    session.destroy(new Error(`etcd did not answer within ${REPLY_TIMEOUT_MS} ms`)),
+  );
+  const put = async (key: number): Promise<boolean> =>
+    (await call(session, 'Put', [field(1, keyNameOf(key)), field(2, valueForKey(key, valueBytes))])) !== undefined;
+  const get = async (key: number): Promise<boolean> => {
+    // Check only the end of the reply. Protobuf fields arrive in field-number order, so a correct reply ends with the
+    // key's value, followed by a result count of 1.
+    const end = Buffer.concat([field(5, valueForKey(key, valueBytes)), COUNT_IS_ONE]);
+    const reply = await call(session, 'Range', [field(1, keyNameOf(key))]);
+    return reply?.subarray(-end.length).equals(end) === true;
+  };
+  return {
+    exchange: async (command, keys) =>
+      (await Promise.all(keys.map(command === 'SET' ? put : get))).filter((isRight) => !isRight).length,
+    close: () => session.close(),
+  };
+};
+
+/** Makes one gRPC call. Resolves to the reply, or to `undefined` if its status is not OK. */
+function call(session: ClientHttp2Session, method: string, fields: readonly Buffer[]): Promise<Buffer | undefined> {
+  const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...fields]);
+  message.writeUInt32BE(message.length - PREFIX_BYTES, 1);
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let isOk = false;
+    session
+      .request({ ':path': `/etcdserverpb.KV/${method}`, ...HEADERS })
+      .on('data', (chunk: Buffer) => chunks.push(chunk))
+      .on('trailers', (trailers: IncomingHttpHeaders) => {
+        isOk = trailers['grpc-status'] === '0';
+      })
+      .on('error', reject)
+      .on('close', () => resolve(isOk ? Buffer.concat(chunks) : undefined))
+      .end(message);
+  });
+}
+
+function field(number: number, text: string): Buffer {
+  return Buffer.concat([Buffer.from([(number << 3) | 2, ...varint(text.length)]), Buffer.from(text, 'latin1')]);
+}
+
+function varint(value: number): readonly number[] {
+  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)];
+}
