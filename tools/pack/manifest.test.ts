@@ -33,7 +33,7 @@ it('imports between bundled packages are rewritten to relative paths', () => {
   const text = `import '@torc/cli/main';\nimport { a } from "@torc/base/record/visibility";\nimport x from 'pino';\n`;
   assert.equal(
     withRelativeImports(text, 'cli/commands/get.js'),
-    `import '../main.js';\nimport { a } from "../../base/record/fate.js";\nimport x from 'pino';\n`,
+    `import '../main.js';\nimport { a } from "../../base/record/visibility.js";\nimport x from 'pino';\n`,
   );
   assert.equal(withRelativeImports(`import('@torc/cli/exit')`, 'cli/main.js'), `import('./exit.js')`);
 });

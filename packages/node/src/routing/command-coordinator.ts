@@ -302,8 +302,8 @@ export class CommandCoordinator {
   }
 
   /**
-   * Calls `tryRelease` for each command that is waiting for the partition's leader, in order, and removes the command from
-   * the queue if the result is true. `isFirst` is true if no earlier command remains in the queue.
+   * Calls `tryRelease` for each command that is waiting for the partition's leader, in order, and removes the command
+   * from the queue if the result is true. `isFirst` is true if no earlier command remains in the queue.
    */
   #filterHeld(partition: number, tryRelease: (request: RoutedRequest, isFirst: boolean) => boolean): void {
     const held = this.held.get(partition) ?? [];
