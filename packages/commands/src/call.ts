@@ -2,13 +2,16 @@
  * The execution context of one command: its arguments, its keyspace and its reply buffer. It is the same whether the
  * command came from a socket, a peer, the library or a transaction. A caller reuses one `Call` for consecutive
  * commands, so the hot path allocates nothing.
+ *
+ * A command may run in a call that is derived from another: a `nested` one in a transaction, a `detached` one if it
+ * runs long or blocks, or that of a script. `inherit` alone decides what such a call takes from its outer call.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import { NextVersion, ReadView } from '@torc/node/store/views';
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Denial } from './acl/rights.ts';
 import { type CommandArgs, int64At, isWord, NOT_AN_INTEGER, printableArg } from './args.ts';
 import type { Command } from './command.ts';
@@ -16,7 +19,7 @@ import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
 import type { ScriptContext } from './routing/script-context.ts';
 import type { ScriptingState } from './scripting/scripts.ts';
-import type { Session } from './session.ts';
+import { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
 
 /** The services that commands need. The server provides them, or the library for an embedded node. */
@@ -51,12 +54,41 @@ export interface CallObserver {
   rejected(command: Command | undefined, call: Call): void;
 }
 
-/** The scripts of one transaction share the limits of a single script on the main thread. */
-interface TransactionScripts {
+/** How a command came to run on this node. A derived call inherits all of it. */
+class CallOrigin {
+  /** Whether another node forwarded the command to this one, the leader of its keys. */
+  isForwarded = false;
+  /** The partition to which a forwarded command, or a script on the fast path, was routed. */
+  partition = 0;
+  /** Present if a forwarded command or transaction runs scripts. */
+  scriptContext: ScriptContext | undefined;
+  /**
+   * The ring position of a script's first key, while the script runs on the fast path: at the leader, directly on its
+   * client's connection. Undefined otherwise.
+   */
+  localScriptAt: number | undefined;
+  /** Whether a blocking command runs again after its client has waited. */
+  isWoken = false;
+  /**
+   * The monotonic time by which leaders must answer if this command is forwarded. Default: the ring's request timeout.
+   */
+  deadlineMs: number | undefined;
+}
+
+/** How a command whose work is a generator runs (`slicing/sliced.ts`). */
+interface SlicingMode {
+  /** Whether the command may be abandoned with a `RestartSignal`, along with its transaction or script. */
+  mayRunLong: boolean;
+  /** Present while a command is started in slices. It receives the command's generator. */
+  deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;
+}
+
+/** What the queued commands of a running transaction share. */
+interface TransactionMode {
   /** False if the transaction cannot be abandoned and run again, because it has commands such as CONFIG SET. */
   readonly isRepeatable: boolean;
-  /** The interpreter's steps in the scripts that have run so far. */
-  steps: number;
+  /** The steps of its scripts on the main thread so far. Together they have the limit of a single script. */
+  scriptSteps: number;
 }
 
 /** Maximum number of characters in a safe integer, including its sign. */
@@ -84,36 +116,17 @@ export class Call<Server extends CommandServer = CommandServer> {
   result: unknown;
   /** The last exception that a command threw and that was converted to an error reply. */
   failure: unknown;
-  /** Whether another node forwarded the command to this one, the leader of its keys. */
-  isForwarded = false;
-  /** Whether a blocking command runs again after its client has waited. */
-  isWoken = false;
-  /** The partition to which a forwarded command, or a script on the fast path, was routed. */
-  partition = 0;
-  /** Present if a forwarded command or transaction runs scripts. */
-  scriptContext: ScriptContext | undefined;
-  /**
-   * The ring position of a script's first key, while the script runs on the fast path: at the leader, directly on its
-   * client's connection. Undefined otherwise.
-   */
-  localScriptAt: number | undefined;
+  readonly origin: CallOrigin = new CallOrigin();
+  readonly slicing: SlicingMode = { mayRunLong: true, deferSteps: undefined };
+  /** Present if this call runs the queued commands of a transaction. */
+  transaction: TransactionMode | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
-  /** Whether the command may be abandoned with a `RestartSignal`, along with its transaction or script. */
-  mayRunLong = true;
-  /** Present while a command is started in slices. It receives the command's generator (`slicing/sliced.ts`). */
-  deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;
-  /** Present inside a transaction that has scripts. */
-  transactionScripts: TransactionScripts | undefined;
   /**
    * Values that were fetched from the keys' leaders before the command ran, by argument index. Commands declared with
    * `acrossSlots: 'values'` read these instead of local storage.
    */
   reads: ReadonlyMap<number, Uint8Array | undefined> | undefined;
-  /**
-   * The monotonic time by which leaders must answer if this command is forwarded. Default: the ring's request timeout.
-   */
-  deadlineMs: number | undefined;
   /**
    * A callback that writes the reply, set by a command whose reply lists the replicas that have its write. It is called
    * once the numeric ids of those nodes (`actors`) are known.
@@ -141,16 +154,35 @@ export class Call<Server extends CommandServer = CommandServer> {
     this.waitBatch = 0;
   }
 
-  /** Creates the context for a nested command, such as a queued command that EXEC runs. */
+  /** Makes this call work on behalf of `outer`. The values are copied, because `outer` is reused for other commands. */
+  inherit(outer: Call): void {
+    this.keyspace = outer.keyspace;
+    Object.assign(this.origin, outer.origin);
+  }
+
+  /** Creates the context for a nested command, such as a queued command that EXEC runs. It shares the session. */
   nested(args: CommandArgs, db: number): Call<Server> {
     const call = new Call(this.server, this.session, args);
-    call.mayRunLong = false;
-    call.keyspace = this.keyspace;
+    call.inherit(this);
+    call.slicing.mayRunLong = false;
     call.db = db;
     call.replyBegin = this.reply.end;
-    call.deadlineMs = this.deadlineMs;
-    call.partition = this.partition;
-    call.scriptContext = this.scriptContext;
+    return call;
+  }
+
+  /**
+   * Creates a context in which the command continues in later event-loop turns. It has its own session and reply
+   * buffer, because other commands use this call's meanwhile.
+   */
+  detached(args: CommandArgs): Call<Server> {
+    const { account, address, id, needsAclCheck } = this.session;
+    const session = new Session(new ReplyBuffer(), id, address);
+    session.reply.protocol = this.reply.protocol;
+    session.db = this.db;
+    session.account = account;
+    session.needsAclCheck = needsAclCheck;
+    const call = new Call(this.server, session, args);
+    call.inherit(this);
     return call;
   }
 

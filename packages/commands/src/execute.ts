@@ -109,7 +109,7 @@ function restart(call: Call, command: Command, error: unknown): Promise<Preparat
 }
 
 function runLong(call: Call, command: Command, hasWaited: boolean): Promise<Preparation> {
-  if (call.ringHost !== undefined && !call.isForwarded) return Promise.resolve(MUST_FORWARD);
+  if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD);
   return startLongRun(call, command, hasWaited);
 }
 
@@ -123,7 +123,9 @@ function runPrepared(call: Call, command: Command, prepared: Preparation): Promi
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) {
     // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
-    return call.node.holds.barrierIn(call.partition)?.waited.then(() => prepared) ?? finishLong(call, command, finish);
+    return (
+      call.node.holds.barrierIn(call.origin.partition)?.waited.then(() => prepared) ?? finishLong(call, command, finish)
+    );
   }
   if (prepared === RETRY_IN_SLICES) return waitForHolds(call, command, RETRY_IN_SLICES) ?? runLong(call, command, true);
   const wait = command.begin === undefined ? waitForHolds(call, command, RETRY) : undefined;

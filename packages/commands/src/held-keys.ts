@@ -38,7 +38,8 @@ export function sharedHoldsOn(call: Call, command: Command): KeyHold[] {
 }
 
 function conflictingScriptHold(call: Call, command: Command): KeyHold | undefined {
-  const { db, keyspace, localScriptAt, node, ringHost, scriptContext } = call;
+  const { db, keyspace, node, ringHost } = call;
+  const { localScriptAt, scriptContext } = call.origin;
   const { holds } = node;
   // A command that runs without a leader works on copies of the records.
   if (keyspace !== node.keyspace || !holds.all.some(({ isExclusive }) => isExclusive)) return undefined;

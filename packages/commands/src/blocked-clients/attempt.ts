@@ -57,7 +57,7 @@ export interface AttemptRoute {
  * in a failover.
  */
 export function attemptAtLeader(
-  { args, db, isWoken, reply }: Call,
+  { args, db, origin, reply }: Call,
   command: Command,
   { ringHost: { leaders, ring }, rangeId, session }: AttemptRoute,
   onResult: AttemptCallback,
@@ -65,7 +65,7 @@ export function attemptAtLeader(
   const { writes } = command;
   // Read at the leader, because a follower may not yet have the entry that woke the client.
   const readLevel = session.readLevel === 'strict' ? 'strict' : 'quorum';
-  const body = encodeBlockingAttempt(args, db, reply.protocol, isWoken);
+  const body = encodeBlockingAttempt(args, db, reply.protocol, origin.isWoken);
   const onEnd = (outcome: RequestOutcome): void => {
     if (writes) recordWriteForWait(session, rangeId, outcome);
     const tookUs = outcome.outcome === 'answered' ? durationUsOf(outcome.reply) : 0;

@@ -11,16 +11,15 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
 import { MAX_WAIT_BYTES, type ClientWait } from '@torc/node/blocking/waits';
 import { runInBackground } from '@torc/storage/background-errors';
-import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { argsFrom, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
-import { Call } from '../call.ts';
+import type { Call } from '../call.ts';
 import { encodeForwarded } from '../routing/wire-format.ts';
 import { isEmptyAttempt, resolvedArgs } from '../routing/empty-attempt.ts';
 import { errorReply } from '../routing/outcome-reply.ts';
 import { isError } from '../routing/reply-parsing.ts';
 import { CROSS_SLOT, routingErrorReply, SharedHashRange } from '../routing/shared-hash-range.ts';
-import { Session } from '../session.ts';
+import type { Session } from '../session.ts';
 import { JoinedReply } from './joined-reply.ts';
 import { type AttemptCallback, type AttemptResult, attemptAtLeader, attemptLocally } from './attempt.ts';
 
@@ -59,7 +58,7 @@ export class BlockedCall {
   readonly args: CommandArgs;
   /** Whether the first round of attempts has found nothing. */
   hasWaited = false;
-  /** The context of the attempts. It has its own session, because other commands use the client's meanwhile. */
+  /** The context of the attempts. */
   readonly #call: Call;
   readonly #session: Session;
   readonly #client: BlockedClient;
@@ -78,12 +77,9 @@ export class BlockedCall {
 
   /** `outer` is not kept. A `timeoutMs` of 0 means no timeout. */
   constructor(outer: Call, command: BlockingCommand, timeoutMs: number, client: BlockedClient) {
-    const session = new Session(new ReplyBuffer());
-    session.db = outer.db;
-    session.reply.protocol = outer.reply.protocol;
     this.command = command;
     this.args = copyArgs(outer.args);
-    this.#call = new Call(outer.server, session, this.args);
+    this.#call = outer.detached(this.args);
     this.#session = outer.session;
     this.#client = client;
     this.#deadlineMs = timeoutMs === 0 ? Infinity : outer.server.clock.monotonicMs() + timeoutMs;
@@ -129,7 +125,7 @@ export class BlockedCall {
     }
     const onResult: AttemptCallback = (result) => this.#onResult(part, result);
     call.args = part.args;
-    call.isWoken = this.hasWaited;
+    call.origin.isWoken = this.hasWaited;
     if (ringHost === undefined) {
       this.#begin(part);
       return attemptLocally(call, this.command, onResult);

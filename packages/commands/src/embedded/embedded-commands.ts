@@ -151,7 +151,7 @@ export class EmbeddedCommands {
     if (pause !== undefined) await pause;
     const leftMs = caller.leftMs - Math.min(DEADLINE_MARGIN_MS, caller.leftMs / 2);
     const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API_OPTIONS, deadlineMs: leftMs });
-    call.deadlineMs = clock.monotonicMs() + leftMs;
+    call.origin.deadlineMs = clock.monotonicMs() + leftMs;
     caller.mayHaveTakenEffect = true;
     try {
       const render = await (command.onRing?.(call, ring, ringHost) ??

@@ -90,7 +90,7 @@ async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRe
   if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
   requireUnsharded(call);
   const refusedBefore = server.refusedBatches;
-  const isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.partition);
+  const isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.origin.partition);
   // The deletes span several write batches, but the reply waits only for the last one. An earlier batch may have been
   // rejected because the disk was full. Detect that from the server's count of rejected batches.
   if (server.refusedBatches !== refusedBefore) {

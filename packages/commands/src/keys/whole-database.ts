@@ -58,7 +58,8 @@ export function transactionKeys(call: Call): TransactionKeys {
 }
 
 /** Like `Session.visibleKeys`, also if the command's user is that of a script or of a forwarded transaction. */
-export function visibleKeys({ db, scriptContext, server, session }: Call): KeyFilter | undefined {
+export function visibleKeys({ db, origin, server, session }: Call): KeyFilter | undefined {
+  const { scriptContext } = origin;
   if (session.isScript) return session.account?.rights.readable(db);
   if (scriptContext === undefined) return session.visibleKeys(db);
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user)?.rights.readable(db);

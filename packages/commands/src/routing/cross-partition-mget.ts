@@ -54,7 +54,7 @@ export async function readAcrossPartitions(
 ): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
   const { db, session } = call;
   const { protocol } = call.reply;
-  const deadlineMs = call.deadlineMs ?? ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
+  const deadlineMs = call.origin.deadlineMs ?? ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
   const terms: RequestSettings = { session, writes: false, level: session.readLevel, deadlineMs };
   const left = parts.map(({ rangeId, picks = [] }) => ({ rangeId, picks }));
   const values = new Array<ByteRange>(args.count - 1);

@@ -22,7 +22,7 @@ export function isEmptyAttempt(reply: Uint8Array): boolean {
 /** Call in the turn in which an attempt has written its reply, at the start of the reply buffer. */
 export function appendResolvedArgs(call: Call, { blocking }: Command): void {
   const { reply } = call;
-  if (blocking?.resolve === undefined || call.isWoken || !isEmptyAttempt(reply.bytes)) return;
+  if (blocking?.resolve === undefined || call.origin.isWoken || !isEmptyAttempt(reply.bytes)) return;
   const words = call.node.withLoaded(() => blocking.resolve?.(call));
   if (words !== undefined) reply.raw(encodeForwarded(argsFrom(words), call.db, reply.protocol));
 }

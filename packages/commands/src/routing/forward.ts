@@ -110,7 +110,7 @@ function forwardWhole(
 ): void {
   const moved = redirect?.(command);
   if (moved !== undefined) return sink.settle(renderError(moved), 0, snapshotCaller(call));
-  const deadlineMs = call.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
+  const deadlineMs = call.origin.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedCall(call, command, rangeId, deadlineMs, sink);
   sink.order?.(request);
   leaders.run(request);

@@ -117,7 +117,7 @@ export class ForwardedRunner implements CommandRunner {
     call.keyspace = keyspace;
     call.heldBy = undefined;
     call.failure = undefined;
-    call.partition = partition;
+    call.origin.partition = partition;
     const command = this.#decode(body);
     const isAdmitted = command !== undefined && this.#admits(partition, command);
     // What this node has prepared as the leader is not valid for a run on copies of the records.
@@ -128,7 +128,7 @@ export class ForwardedRunner implements CommandRunner {
     if (waiting !== undefined) return this.#remember(body, waiting);
     if (isAdmitted && this.#kind === FIRST_ATTEMPT_KIND) appendResolvedArgs(call, command);
     const { outbox } = call.session;
-    const ranScript = call.scriptContext !== undefined;
+    const ranScript = call.origin.scriptContext !== undefined;
     const wantsResend = ranScript && writeResend(call, command);
     if (reply.end + outbox.messageBytes > MAX_FORWARDED_REPLY_BYTES) {
       reply.end = 0;
@@ -175,14 +175,14 @@ export class ForwardedRunner implements CommandRunner {
     const call = this.#call;
     call.reply.end = 0;
     call.session.transaction = undefined;
-    call.scriptContext = undefined;
+    call.origin.scriptContext = undefined;
     call.begin();
     this.#opensCollections = false;
     try {
       const reader = new ForwardedCommandReader(body);
       call.reply.protocol = reader.protocol;
-      call.scriptContext = reader.context;
-      call.isWoken = reader.kind === WOKEN_ATTEMPT_KIND;
+      call.origin.scriptContext = reader.context;
+      call.origin.isWoken = reader.kind === WOKEN_ATTEMPT_KIND;
       this.#kind = reader.kind;
       if (reader.kind === TRANSACTION_KIND) return this.#decodeTransaction(reader);
       if (reader.kind > WOKEN_ATTEMPT_KIND) throw new CodecError('unknown kind of command');
@@ -220,7 +220,7 @@ export class ForwardedRunner implements CommandRunner {
 
   #newCall(): Call {
     const call = new Call(this.#server, new Session(new ReplyBuffer()), this.#args);
-    call.isForwarded = true;
+    call.origin.isForwarded = true;
     return call;
   }
 }

@@ -64,11 +64,11 @@ export class ScriptSlotTracker {
     return isWanted(call, call.db, 'fails') ? new ScriptSlotTracker(call, script) : undefined;
   }
 
-  private constructor({ args, transactionScripts }: Call, script: RunningScript) {
+  private constructor({ args, transaction }: Call, script: RunningScript) {
     this.#script = script;
     if (script.keyCount > 0) this.#slot = slotAt(args, FIRST_SCRIPT_KEY);
     // A transaction is routed before it runs, so its scripts cannot move to the slot of their first key.
-    else if (transactionScripts !== undefined) this.#slot = 0;
+    else if (transaction !== undefined) this.#slot = 0;
   }
 
   add(call: Call, command: Command): void {

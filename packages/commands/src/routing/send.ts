@@ -20,7 +20,7 @@ export function sendAll(
   asked: Pick<Command, 'optionsAt' | 'writes'>,
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
-  const deadlineMs = call.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
+  const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
   const terms = { session: call.session, writes: asked.writes, level: commandLevel(call, asked), deadlineMs };
   sendRequests(leaders, terms, requests, ended);
 }

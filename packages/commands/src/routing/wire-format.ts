@@ -89,7 +89,7 @@ export function encodeForwarded(args: CommandArgs, db: number, protocol: 2 | 3, 
   return body;
 }
 
-/** Like `encodeForwarded`, for an attempt of a blocking command. See `Call.isWoken` and `empty-attempt.ts`. */
+/** Like `encodeForwarded`, for an attempt of a blocking command. See `CallOrigin.isWoken` and `empty-attempt.ts`. */
 export function encodeBlockingAttempt(args: CommandArgs, db: number, protocol: 2 | 3, isWoken: boolean): Uint8Array {
   const body = encodeForwarded(args, db, protocol);
   body[1] = kindByte(isWoken ? WOKEN_ATTEMPT_KIND : FIRST_ATTEMPT_KIND, protocol);

@@ -61,7 +61,7 @@ export function forwardScript(
   });
   const writes = command.writes && !script.isReadOnly;
   const head = { rangeId, body, writes, level: writes ? session.writeLevel : session.readLevel };
-  const deadlineMs = call.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
+  const deadlineMs = call.origin.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedScript(head, deadlineMs, { leaders, script, session, sink });
   sink.order?.(request);
   leaders.run(request);

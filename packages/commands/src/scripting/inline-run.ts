@@ -35,7 +35,7 @@ export function runInline(call: Call, command: ScriptCommand): void {
       : scriptLimitError(error.message);
   } finally {
     call.node.workBudget.end();
-    if (call.transactionScripts !== undefined) call.transactionScripts.steps += interpreter.work - workBefore;
+    if (call.transaction !== undefined) call.transaction.scriptSteps += interpreter.work - workBefore;
   }
 }
 
@@ -43,7 +43,7 @@ function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): 
   const { node, reply, server } = call;
   if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_IN_SLICES;
   const commands = new ScriptCommands(call, script);
-  commands.call.mayRunLong = allowance.mayMove;
+  commands.call.slicing.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
   try {
     node.withFrozenClock(() => server.scripts.interpreter.run(invocationOf(call, script), host, commands.reply));
@@ -62,12 +62,12 @@ class Allowance {
   readonly #call: Call;
 
   constructor(call: Call) {
-    this.mayMove = call.mayRunLong && call.server.scripts.workers !== undefined;
+    this.mayMove = call.slicing.mayRunLong && call.server.scripts.workers !== undefined;
     this.#call = call;
   }
 
   checkSteps(steps: number): void {
-    const total = steps + (this.#call.transactionScripts?.steps ?? 0);
+    const total = steps + (this.#call.transaction?.scriptSteps ?? 0);
     if (total > MAX_INLINE_STEPS) throw this.mayMove ? RESTART_IN_SLICES : scriptLimitError(CANNOT_MOVE);
   }
 

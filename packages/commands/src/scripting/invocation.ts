@@ -78,7 +78,8 @@ function keyCountOf(call: Call, notANumber: string): number {
 }
 
 function cachedScript(call: Call): Program {
-  const { args, scriptContext, server } = call;
+  const { args, server } = call;
+  const { scriptContext } = call.origin;
   const mayUseCache = scriptContext === undefined || scriptContext.isScriptImplied;
   const program = mayUseCache
     ? server.scripts.cache.findAt(args.bytes, args.starts[1] as number)
@@ -89,7 +90,7 @@ function cachedScript(call: Call): Program {
 
 function libraryOf(call: Call, name: string): Program {
   const program =
-    call.scriptContext === undefined ? call.server.scripts.libraries.find(name) : sent(call, 'name', name);
+    call.origin.scriptContext === undefined ? call.server.scripts.libraries.find(name) : sent(call, 'name', name);
   if (program === undefined) throw new CommandAborted('ERR Function not found');
   return program;
 }
@@ -98,7 +99,8 @@ function libraryOf(call: Call, name: string): Program {
  * On a leader, returns the program that the forwarding node has found. Throws a `ResendRequest` if its source is
  * needed.
  */
-function sent({ scriptContext, server }: Call, field: 'name' | 'sha', wanted: string): Program | undefined {
+function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): Program | undefined {
+  const { scriptContext } = origin;
   const { cache } = server.scripts;
   const named = scriptContext?.programs.find((one) => one[field] === wanted);
   if (named === undefined) return undefined;

@@ -61,7 +61,7 @@ export class ScriptCommands {
   constructor(outer: Call, script: ResolvedScript) {
     const call = (outer.scriptCall ??= newScriptCall(outer));
     const { session } = call;
-    call.keyspace = outer.keyspace;
+    call.inherit(outer);
     session.db = outer.db;
     session.account = accountOf(outer);
     this.reply = call.reply;
@@ -154,14 +154,15 @@ export class ScriptCommands {
     if (outdated !== undefined) throw new CommandAborted(upgradeNeededError(command, outdated));
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
-    const mayWait = call.node.holds.any && this.#outer.transactionScripts?.isRepeatable !== false;
+    const mayWait = call.node.holds.any && this.#outer.transaction?.isRepeatable !== false;
     if (mayWait && (conflictingFlushHold(call) ?? conflictingCommandHold(call, command)) !== undefined)
       throw RESTART_KEY_HELD;
   }
 }
 
 /** Returns the account whose rules apply to a script, or `undefined` if its caller may do everything. */
-export function accountOf({ scriptContext, server, session }: Call): Account | undefined {
+export function accountOf({ origin, server, session }: Call): Account | undefined {
+  const { scriptContext } = origin;
   if (scriptContext === undefined) return session.needsAclCheck ? session.account : undefined;
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);
 }

@@ -14,8 +14,9 @@ const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
 
 /** Returns `undefined` on a standalone node, where a script may use any key. */
-export function scopeOf({ localScriptAt, partition, ringHost, scriptContext }: Call): ScriptScope | undefined {
+export function scopeOf({ origin, ringHost }: Call): ScriptScope | undefined {
   if (ringHost === undefined) return undefined;
+  const { localScriptAt, partition, scriptContext } = origin;
   if (localScriptAt !== undefined) return new ScriptScope(ringHost.leaders, partition, localScriptAt, false);
   if (scriptContext === undefined)
     throw new CommandAborted('ERR malformed forwarded command: a script lacks its context');

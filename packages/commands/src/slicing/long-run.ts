@@ -10,8 +10,7 @@ import type { KeyHold, HoldEndReason } from '@torc/node/store/key-hold';
 import { PageBuilder } from '@torc/node/store/page-builder';
 import { sleep } from '@torc/node/time/sleep';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
-import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { Call } from '../call.ts';
+import type { Call } from '../call.ts';
 import type { Command, LongRunContext, LongRunWork, Preparation } from '../command.ts';
 import { CommandAborted, failureText, isNodeWideRefusal } from '../errors.ts';
 import { holdReplyForWrite } from '../key-access.ts';
@@ -19,7 +18,6 @@ import { loadKeys } from '../load-keys.ts';
 import { RETRY } from '../restart.ts';
 import { requireForwardableReply } from '../routing/forwarded-reply.ts';
 import { replyWithFailure, runOrThrow } from '../run-command.ts';
-import { Session } from '../session.ts';
 import { firstKeysOf } from '../table/keys.ts';
 import type { Steps } from './sliced.ts';
 
@@ -54,19 +52,16 @@ export class LongRun implements LongRunContext {
   #sliceSteps = 0;
 
   constructor(outer: Call, work: LongRunWork) {
-    const { node, partition, server } = outer;
+    const { node, origin, ringHost } = outer;
     const { scope, isReadOnly = false } = work;
-    const session = new Session(new ReplyBuffer(), outer.session.id, outer.session.address);
-    session.reply.protocol = outer.reply.protocol;
-    session.db = outer.db;
-    session.account = outer.session.account;
-    session.needsAclCheck = outer.session.needsAclCheck;
     this.#work = work;
-    this.hold = node.holds.open({ partition: outer.ringHost === undefined ? undefined : partition, scope, isReadOnly });
-    this.call = new Call(server, session, outer.args);
+    this.hold = node.holds.open({
+      partition: ringHost === undefined ? undefined : origin.partition,
+      scope,
+      isReadOnly,
+    });
+    this.call = outer.detached(outer.args);
     this.call.keyspace = this.hold.keyspace;
-    this.call.partition = partition;
-    this.call.scriptContext = outer.scriptContext;
     this.#isTiny = node.probe.cruel('tiny-slices');
     this.#keepsKilledWrites = node.probe.planted('killed-script-leaves-writes');
     node.probe.reached(this.hold.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
@@ -215,11 +210,11 @@ export class LongRun implements LongRunContext {
 /** Starts a command. Returns its generator, or `undefined` if it has ended without one. */
 function deferredSteps(call: Call, command: Command): Steps | undefined {
   let steps: Steps | undefined;
-  call.deferSteps = (deferred) => (steps = deferred);
+  call.slicing.deferSteps = (deferred) => (steps = deferred);
   try {
     runOrThrow(call, command);
   } finally {
-    call.deferSteps = undefined;
+    call.slicing.deferSteps = undefined;
   }
   return steps;
 }

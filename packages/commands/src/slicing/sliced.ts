@@ -34,9 +34,9 @@ export function runsInSlices(steps: (call: Call) => Steps): Pick<Row, 'run'> {
 
 /** Runs a generator as the last action of a command. It runs to its end unless the call may run long. */
 export function runSteps(call: Call, steps: Steps): void {
-  if (call.deferSteps !== undefined) return call.deferSteps(steps);
+  if (call.slicing.deferSteps !== undefined) return call.slicing.deferSteps(steps);
   const { node } = call;
-  if (call.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
+  if (call.slicing.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
   // The total is unknown, so the notice to the peers grows with the work. Small work causes none.
   while (steps.next().done !== true) node.announceBusy(YIELD_BYTES);
 }

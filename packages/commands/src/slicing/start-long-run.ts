@@ -29,14 +29,11 @@ export function startLongRun(call: Call, command: Command, hasWaited: boolean): 
 }
 
 function commandWork(outer: Call, command: Command): LongRunWork {
-  const { isForwarded, isWoken } = outer;
   const args = copyArgs(outer.args);
   return {
     isReadOnly: !command.writes,
     run(run) {
       run.call.args = args;
-      run.call.isForwarded = isForwarded;
-      run.call.isWoken = isWoken;
       return run.command(command);
     },
   };

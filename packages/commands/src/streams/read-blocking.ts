@@ -23,6 +23,6 @@ export function blocksOnStreams(hasGroup: boolean): BlockingSpec {
 }
 
 /** The maximum number of entries that this run may return from each stream. */
-export function entryLimitOf({ isWoken }: Call, { limit }: ReadOptions): number {
-  return isWoken && limit === Infinity ? WOKEN_LIMIT : limit;
+export function entryLimitOf({ origin }: Call, { limit }: ReadOptions): number {
+  return origin.isWoken && limit === Infinity ? WOKEN_LIMIT : limit;
 }

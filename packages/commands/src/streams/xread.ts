@@ -38,7 +38,7 @@ function* read(call: Call): Steps {
   for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
     if (pace.shouldYield(0)) yield;
     // A waiting client keeps waiting if the key now has another type.
-    const stream = call.isWoken ? openIfStream(call, arg) : lookUpStream(call, arg);
+    const stream = call.origin.isWoken ? openIfStream(call, arg) : lookUpStream(call, arg);
     const after = afterId(call, stream, arg + keyCount);
     if (stream === undefined) continue;
     const first = stream.countThrough(after);

@@ -83,7 +83,7 @@ function meaningless(symbol: string): string {
 }
 
 function openGroup(call: Call, keyArg: number, groupArg: number): StreamGroup {
-  if (!call.isWoken) {
+  if (!call.origin.isWoken) {
     const group = findGroup(call, lookUpStream(call, keyArg), groupArg);
     return group ?? abort(`${noGroupError(call, keyArg, groupArg)} in XREADGROUP with GROUP option`);
   }

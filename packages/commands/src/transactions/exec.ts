@@ -19,7 +19,7 @@ import type { Row } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
 import { forwardExec } from './forward-exec.ts';
 import { longTransactionWork } from './long-exec.ts';
-import { beginQueuedCommand, MAX_REPLY_BYTES } from './queued-command.ts';
+import { beginQueuedCommand, enterTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
 import { hasChanged } from './watch.ts';
 
 const multi: Row = {
@@ -126,15 +126,13 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   reply.array(queue.length);
   const full = reply.end + MAX_REPLY_BYTES;
   const call = outer.nested(outer.args, outer.db);
-  call.mayRunLong = mayRunLong(outer, transaction);
-  if (queue.some(({ command }) => command.script !== undefined)) {
-    call.transactionScripts = { isRepeatable: queue.every(({ command }) => isRepeatable(outer, command)), steps: 0 };
-  }
+  call.slicing.mayRunLong = mayRunLong(outer, transaction);
+  enterTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
     if (!beginQueuedCommand(call, queued, step, full)) continue;
     if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
-    if (call.mayRunLong) spendWorkBudget(call, 1);
+    if (call.slicing.mayRunLong) spendWorkBudget(call, 1);
     if (step < transaction.countedCommands) runCommand(call, command);
     else {
       runQueued(call, command);

@@ -7,7 +7,7 @@ import { holdScopeOf } from '../scripting/script-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
 import type { Steps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';
-import { beginQueuedCommand, MAX_REPLY_BYTES } from './queued-command.ts';
+import { beginQueuedCommand, enterTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
 import { hasChanged } from './watch.ts';
 
 export function longTransactionWork(outer: Call): LongRunWork {
@@ -41,6 +41,7 @@ async function runQueue(run: LongRunContext, transaction: Transaction<Command>):
   if (isChanged) return call.reply.nullArray();
   if (queue.some(({ command }) => command.needsRoom)) call.node.engine.admit(false);
   call.reply.array(queue.length);
+  enterTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
     if (!beginQueuedCommand(call, queued, step, MAX_REPLY_BYTES)) continue;

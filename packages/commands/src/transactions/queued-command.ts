@@ -1,10 +1,16 @@
 /** Prepares the commands of a transaction, one after the other. */
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import type { QueuedCommand } from '../transaction.ts';
+import { isRepeatable } from '../scripting/script-commands.ts';
+import type { QueuedCommand, Transaction } from '../transaction.ts';
 
 /** Once the replies exceed this size, the remaining commands are skipped. It leaves room for one maximum-size value. */
 export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
+
+/** Marks `call` as the context of a transaction's queued commands, whether they run in one turn or in slices. */
+export function enterTransaction(call: Call, { queue }: Transaction<Command>): void {
+  call.transaction = { isRepeatable: queue.every(({ command }) => isRepeatable(call, command)), scriptSteps: 0 };
+}
 
 /**
  * Prepares `call` for a queued command. If the replies so far end beyond the offset `full`, replies with an error and

@@ -34,7 +34,7 @@ const watch: Row = {
     if (session.transaction?.isOpen === true) return reply.error('ERR WATCH inside MULTI is not allowed');
     if (args.count - 1 > MAX_WATCHED_KEYS) return reply.error(TOO_MANY);
     const versions = Array.from({ length: args.count - 1 }, (_, i) => versionOf(call, keyAt(args, db, i + 1)));
-    if (call.isForwarded) reply.value(versions.map(({ stamp, wasLive }) => (wasLive ? stamp : 0 - stamp)));
+    if (call.origin.isForwarded) reply.value(versions.map(({ stamp, wasLive }) => (wasLive ? stamp : 0 - stamp)));
     else remember(session, versions)(reply);
   },
 };

@@ -114,7 +114,7 @@ export class Dispatcher {
       const { broker } = this.#call.node;
       broker.deferEvents();
       const hasRun = this.#runLocally(command);
-      this.#call.localScriptAt = undefined;
+      this.#call.origin.localScriptAt = undefined;
       const isAnswered = hasRun && endLocal(this.#call, local);
       broker.endDeferral(isAnswered);
       if (isAnswered) return true;
@@ -219,8 +219,8 @@ function beginLocalScript(call: Call, command: Command, local: RouterApi['local'
   const { rangeId, position, problem } = place;
   if (rangeId === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum'))
     return false;
-  call.localScriptAt = position;
-  call.partition = ringHost.leaders.partitionAt(db, position) as number;
+  call.origin.localScriptAt = position;
+  call.origin.partition = ringHost.leaders.partitionAt(db, position) as number;
   if (command.writes) session.recentWrites.addLocal(rangeId);
   return true;
 }

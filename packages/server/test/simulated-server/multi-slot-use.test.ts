@@ -55,3 +55,14 @@ test('a damaged record makes multi-slot use unknown, and does not stop the node'
   world.disk.flipBit(USAGE_FILE, 20, 0);
   assert.equal((await restarted(await restarted(world))).node.uses.of(0).verdict, 'unknown');
 });
+
+for (const [how, always] of [
+  ['in one turn', []],
+  ['in slices', ['script-runs-long']],
+] as const) {
+  test(`a script without declared keys is recorded if its transaction runs ${how}`, async () => {
+    const world = await RespWorld.open({ hasLedger: false, always });
+    await run(world, 'MULTI', "EVAL return(redis.call('INCR','a')) 0", 'EXEC');
+    assert.match(world.node.uses.of(0).fails?.example ?? '', /^script \w+ calling INCR on 'a' in another slot$/);
+  });
+}

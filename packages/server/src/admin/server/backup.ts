@@ -58,7 +58,7 @@ export const torcBackup: AdminContainer = {
       // snapshot then has every committed write, and none that a later leader could roll back.
       ...atLeader('strict'),
       run(call): void {
-        const share = backupPartitionOf(call.node, call.partition);
+        const share = backupPartitionOf(call.node, call.origin.partition);
         const id = randomUUID();
         call.server.backups.snapshots.open(id, share);
         call.waitForAll();
@@ -183,7 +183,10 @@ function restore(call: AdminCall): void {
     const entries = entriesOf(call);
     for (const { bucket, position } of keysOf(entries)) {
       if (!node.buckets.some(({ db }) => db === bucket)) throw new CodecError(`there is no database ${bucket}`);
-      if (node.member !== undefined && node.member.leaders.partitions.openAt(bucket, position) !== call.partition) {
+      if (
+        node.member !== undefined &&
+        node.member.leaders.partitions.openAt(bucket, position) !== call.origin.partition
+      ) {
         throw new CommandAborted(`${TRY_AGAIN} the keys are not in one partition`);
       }
     }
