@@ -1,5 +1,5 @@
 /** Records the calls on two keys in the same hash slot, and checks them for linearizability. */
-import { findOrder, type Call } from './find-order.ts';
+import { findOrder, type Call } from '@torc/sim/checkers/find-order';
 import { isReadOnly, STRING_MODEL, type Result, type Transaction } from './string-model.ts';
 
 export type Outcome =

@@ -2,7 +2,7 @@
  * A sequential model of Redis's string commands on a few keys. The linearizability checker (`findOrder`) uses it to
  * compute the expected replies. It shares no code with Torc.
  */
-import type { Model } from './find-order.ts';
+import type { Model } from '@torc/sim/checkers/find-order';
 
 export type CommandWords = readonly string[];
 
@@ -11,13 +11,14 @@ export type Transaction = readonly CommandWords[];
 
 export type Result = string | number | null;
 
-export const STRING_MODEL: Model<Transaction> = {
+export const STRING_MODEL: Model<string, Transaction> = {
   initial: '[]',
   step(state, commands) {
     const values = new Map(JSON.parse(state) as [string, string][]);
     const output = JSON.stringify(commands.map((words) => run(values, words)));
     return { state: JSON.stringify([...values].sort(([a], [b]) => (a < b ? -1 : 1))), output };
   },
+  textOf: (state) => state,
 };
 
 export function isReadOnly(commands: Transaction): boolean {

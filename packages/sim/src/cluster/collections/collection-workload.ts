@@ -15,7 +15,7 @@ import type { SimConnection } from '../sim-connection.ts';
 import type { SimRandom } from '../../random.ts';
 import { CollectionClient } from './collection-client.ts';
 import { type CollectionType, fullReadCommands } from './command-generator.ts';
-import { describeTransaction, findLinearization, type Transaction } from './find-order.ts';
+import { describeTransaction, findLinearization, type Transaction } from './transaction-history.ts';
 import type { CommandArgs } from './model/keyspace.ts';
 import { BLMOVE_SOURCE_KEY, sameSlotKeyNames, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
 import { sendCommands, type CommandBatch, type CommandBatchResult } from './send.ts';

@@ -1,7 +1,7 @@
 /** Tests the linearizability check for collections on small histories. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findLinearization, type Transaction } from '../../src/cluster/collections/find-order.ts';
+import { findLinearization, type Transaction } from '../../src/cluster/collections/transaction-history.ts';
 import type { ModelReply } from '../../src/cluster/collections/model/keyspace.ts';
 
 /** Without a result, the outcome is unknown. */
@@ -42,4 +42,13 @@ test('the model lets a key disappear only if it has an expiry, and never lets it
 test('the search returns undecided for a history that exceeds its state limit', () => {
   const pushes = Array.from({ length: 12 }, (_, n) => call(n, 20 + n, `RPUSH k e${n}`));
   assert.equal(findLinearization([...pushes, call(40, 41, 'LRANGE k', ['never pushed'])], 100).verdict, 'undecided');
+});
+
+test('the explanation of an illegal history shows the last legal state, and the reply that the model expects', () => {
+  assert.deepEqual(findLinearization([call(1, 2, 'RPUSH k a', 1), call(3, 4, 'RPUSH k b', 3)]), {
+    verdict: 'illegal',
+    explanation:
+      'the longest order leads to [["k",{"type":"list","data":["a"],"isVolatile":false}]], and none of these can follow:\n' +
+      '[c RPUSH k b -> [3], 3.0 to 4.0 ms], but the model gives [2]',
+  });
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { findOrder, type Call } from '../../src/nemesis/find-order.ts';
+import { findOrder, type Call } from '@torc/sim/checkers/find-order';
 import { strictLevelMix, parseTransaction } from '../../src/nemesis/command-mixes.ts';
 import { SlotHistory, type Outcome } from '../../src/nemesis/slot-history.ts';
 import { STRING_MODEL, type Result, type Transaction } from '../../src/nemesis/string-model.ts';
@@ -42,7 +42,9 @@ const ILLEGAL: Readonly<Record<string, History>> = {
 
 for (const [name, history] of Object.entries(ILLEGAL)) {
   test(`a history with ${name} is not linearizable`, () => {
-    assert.deepEqual(findOrder(STRING_MODEL, history), { verdict: 'illegal', stuck: history.at(-1) });
+    const order = findOrder(STRING_MODEL, history);
+    assert.equal(order.verdict, 'illegal');
+    assert.equal(order.stuck, history.at(-1));
     assert.equal(findOrder(STRING_MODEL, history.slice(0, -1)).verdict, 'legal');
   });
 }
