@@ -1,5 +1,5 @@
 /**
- * Receives the SSTables that a leader sends to rebuild a replica on this node (`docs/internals/filling.md`).
+ * Receives the SSTables that a leader sends to rebuild a replica on this node (`docs/internals/rebuilding.md`).
  *
  * 1. The tables for a key range are accepted only under two conditions. The range must be empty on this node. The
  *    request must belong to the rebuild that is currently in progress, which is identified by the number of the

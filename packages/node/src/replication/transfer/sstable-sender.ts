@@ -1,7 +1,7 @@
 /**
- * Sends SSTables from a leader to a follower whose replica is being rebuilt (`docs/internals/filling.md`). Partitions
- * are queued per follower. Each partition is read from one snapshot, one database at a time. Sending is throttled as
- * background work of the kind `catch-up`.
+ * Sends SSTables from a leader to a follower whose replica is being rebuilt (`docs/internals/rebuilding.md`).
+ * Partitions are queued per follower. Each partition is read from one snapshot, one database at a time. Sending is
+ * throttled as background work of the kind `catch-up`.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
