@@ -22,7 +22,6 @@ interface Manifest {
 
 export const layeringRule: Rule = {
   name: 'layers',
-  advice: false,
   check: (files) => {
     const byPath = new Map(files.map((file) => [file.path, file]));
     const present = existingLayers(files);

@@ -15,13 +15,11 @@ export interface Layer {
   readonly testsMay: readonly string[];
   /**
    * Whether the package is pure (I/O-free). A pure package must not import `node:` modules or npm packages, or use
-   * globals for time, randomness, timers or the process.
+   * globals for time, randomness, timers or the process. `.oxlintrc.json` lists these packages too.
    */
   readonly pure: boolean;
   /** The npm packages that a pure package may import as an exception. They must be free of I/O themselves. */
   readonly npmExceptions?: readonly string[];
-  /** Entry points that are not imported, such as binaries and worker threads. Relative to the package's src. */
-  readonly entries: readonly string[];
 }
 
 export const layers: readonly Layer[] = [
@@ -31,7 +29,6 @@ export const layers: readonly Layer[] = [
     imports: ['server', 'dashboard', 'client', 'sim', 'node', 'storage', 'base'],
     testsMay: [],
     pure: false,
-    entries: ['nemesis/faults/preload.ts'],
   },
   {
     name: 'torc',
@@ -39,7 +36,6 @@ export const layers: readonly Layer[] = [
     imports: ['cli', 'server', 'client', 'commands', 'node', 'base'],
     testsMay: [],
     pure: false,
-    entries: ['main.ts', 'library.ts', 'client.ts'],
   },
   {
     name: 'cli',
@@ -47,7 +43,6 @@ export const layers: readonly Layer[] = [
     imports: ['server', 'client', 'sim', 'rdb', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
-    entries: ['main.ts'],
   },
   {
     name: 'sim',
@@ -55,7 +50,6 @@ export const layers: readonly Layer[] = [
     imports: ['server', 'commands', 'node', 'client', 'cluster', 'collections', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
-    entries: [],
   },
   {
     name: 'server',
@@ -63,7 +57,6 @@ export const layers: readonly Layer[] = [
     imports: ['dashboard', 'commands', 'node', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster', 'rdb'],
     pure: false,
-    entries: ['ports/executor-worker-entry.ts', 'scripts/script-thread-entry.ts', 'engine-jobs.ts'],
   },
   {
     name: 'dashboard',
@@ -71,7 +64,6 @@ export const layers: readonly Layer[] = [
     imports: ['base'],
     testsMay: [],
     pure: false,
-    entries: ['browser/main.ts'],
   },
   {
     name: 'client',
@@ -79,7 +71,6 @@ export const layers: readonly Layer[] = [
     imports: ['wire', 'base'],
     testsMay: ['sim'],
     pure: false,
-    entries: [],
   },
   {
     name: 'commands',
@@ -87,7 +78,6 @@ export const layers: readonly Layer[] = [
     imports: ['lua', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
   {
     name: 'lua',
@@ -96,7 +86,6 @@ export const layers: readonly Layer[] = [
     testsMay: [],
     pure: true,
     npmExceptions: ['luaparse'],
-    entries: [],
   },
   {
     name: 'node',
@@ -104,7 +93,6 @@ export const layers: readonly Layer[] = [
     imports: ['cluster', 'collections', 'storage', 'wire', 'base'],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
   {
     name: 'cluster',
@@ -112,7 +100,6 @@ export const layers: readonly Layer[] = [
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
   {
     name: 'collections',
@@ -120,7 +107,6 @@ export const layers: readonly Layer[] = [
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
   {
     name: 'rdb',
@@ -128,7 +114,6 @@ export const layers: readonly Layer[] = [
     imports: ['base'],
     testsMay: [],
     pure: true,
-    entries: [],
   },
   {
     name: 'storage',
@@ -136,7 +121,6 @@ export const layers: readonly Layer[] = [
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
   {
     name: 'wire',
@@ -144,7 +128,6 @@ export const layers: readonly Layer[] = [
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
   {
     name: 'base',
@@ -152,7 +135,6 @@ export const layers: readonly Layer[] = [
     imports: [],
     testsMay: ['sim'],
     pure: true,
-    entries: [],
   },
 ];
 

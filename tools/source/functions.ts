@@ -1,12 +1,9 @@
-/** Finds the functions in a source file that have a body in braces, and their lengths. */
+/** Finds the functions in a source file that have a body in braces. */
 import { matchBrackets } from './brackets.ts';
 import { withoutComments, type Token } from './tokens.ts';
 
 export interface FunctionSite {
   readonly name: string;
-  readonly line: number;
-  /** Number of lines from the function's name to its closing brace. */
-  readonly lines: number;
   /** The tokens of the function's body, without comments. */
   readonly body: readonly Token[];
 }
@@ -21,10 +18,8 @@ export function functionsOf(tokens: readonly Token[]): readonly FunctionSite[] {
     const body = token.text === '=>' ? arrowBody(code, at) : namedBody(code, pairs, at);
     if (body === undefined) return;
     const close = pairs.get(body) ?? body;
-    const end = code[close];
-    if (end === undefined) return;
     const name = token.text === '=>' ? arrowName(code, at) : token.text;
-    sites.push({ name, line: token.line, lines: end.line - token.line + 1, body: code.slice(body + 1, close) });
+    sites.push({ name, body: code.slice(body + 1, close) });
   });
   return sites;
 }

@@ -9,7 +9,6 @@ import { parseArgs } from 'node:util';
 import { root } from '../root.ts';
 import { wrapComments } from '../source/wrap-comments.ts';
 import { wrapPage } from '../source/wrap.ts';
-import { allowList } from './allow.ts';
 import { loadFiles } from './load.ts';
 import type { SourceFile } from './rule.ts';
 import { rules, tidy } from './run.ts';
@@ -25,7 +24,7 @@ for (const file of values.wrap === true ? loadFiles().filter(isSelected) : []) {
   if (wrapped !== file.text) writeFileSync(join(root, file.path), wrapped);
 }
 const files = loadFiles();
-const findings = tidy(files, allowList);
+const findings = tidy(files);
 if (values.json) {
   process.stdout.write(`${JSON.stringify(findings, null, 2)}\n`);
 } else {

@@ -10,13 +10,9 @@ export interface Finding {
   readonly path: string;
   readonly line: number;
   readonly message: string;
-  /** The file or function that an advisory rule found too long, as named in the allow-list. */
-  readonly subject?: string;
 }
 
 export interface Rule {
   readonly name: string;
-  /** True if exceptions to this rule may be listed in `allow.ts`. Such a rule is called advisory. */
-  readonly advice: boolean;
   check(files: readonly SourceFile[]): readonly Finding[];
 }

@@ -3,20 +3,20 @@
  * it must accept. Without such a test, a rule that reports nothing might just be broken.
  */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { layers } from '../layers/table.ts';
+import { root } from '../root.ts';
 import type { Rule, SourceFile } from './rule.ts';
-import { noImpureGlobalsRule } from './rules/ambient.ts';
 import { bareCatchRule } from './rules/bare-catch.ts';
 import { barrelFileRule } from './rules/barrel.ts';
-import { deadFile } from './rules/dead-file.ts';
 import { deadReference } from './rules/dead-reference.ts';
-import { fileLength } from './rules/file-length.ts';
 import { fileName } from './rules/file-name.ts';
-import { functionLength } from './rules/function-length.ts';
 import { headerCommentRule } from './rules/header.ts';
+import { hiddenGlobalRule } from './rules/hidden-global.ts';
 import { lineWidth } from './rules/line-width.ts';
 import { skippedTestRule } from './rules/silenced-test.ts';
-import { typeEscapeHatchRule } from './rules/type-escape.ts';
 import { todoCommentRule } from './rules/unfinished.ts';
 import { rules } from './run.ts';
 
@@ -31,57 +31,19 @@ interface Case {
 }
 
 const pure = 'packages/storage/src/replica.ts';
-const long = (lines: number): string => 'x();\n'.repeat(lines);
 const todo = ['TO', 'DO'].join('');
 
 const cases: readonly Case[] = [
   {
-    rule: noImpureGlobalsRule,
+    rule: hiddenGlobalRule,
     path: pure,
     violations: [
-      'const now = Date.now();',
-      'const now = new Date();',
-      'const r = Math.random();',
-      "const r = Math['random']();",
-      'const r = Math?.random();',
-      'const { random } = Math;',
-      'globalThis.x = 1;',
-      'setTimeout(f, 1);',
-      'const b = Buffer.from(x);',
-      'if (process.env.X) f();',
-      'const { env } = process;',
-      'new WeakRef(x);',
-      'const f = { Date };',
-      'const f = x ? Date : y;',
-      'const f = x ? fetch(y) : z;',
-      "import { readFile } from 'node:fs';",
-      "const fs = await import('node:fs');",
-      'const s = `a ${Date.now()} b`;',
-      'const s = `a ${`b ${performance.now()}`} c`;',
-      'const x = a / b; Date.now(); const y = c / d;',
-      'console.log(1);',
+      'const alias = Math;',
+      'Math[name]();',
+      'declare const process: Process;',
+      'declare function fetch(): void;',
     ],
-    nearMisses: [
-      'const a = foo.process;',
-      'const a = record.Date;',
-      'const a = record?.Date;',
-      'const a = Math.max(1, 2);',
-      'const a = random.Math;',
-      '// Date.now() is banned\nconst a = 1;',
-      '/* setTimeout(f) */ const a = 1;',
-      "const a = 'Date.now()';",
-      'const a = "it\\"s process.env";',
-      'const a = `Date.now() ${b} process`;',
-      'const a = /Date\\/process/g.test(b);',
-      'const a = b.replace(/[/"\']Date/, c);',
-      'class A { process(job: Job): void { f(job); } }',
-      'class A { async fetch(): Promise<void> { await f(); } }',
-      'interface A { readonly performance: number; fetch?: () => void }',
-      'const a = { process: 1, Date: 2 };',
-      'const dateOf = 1; const processed = 2;',
-      'class A { #process = 1; f() { return this.#process; } }',
-      "import { a } from './process.ts';",
-    ],
+    nearMisses: ['const a = Math.max(1, 2);', 'const a = random.Math;', "const a = 'Math';", 'scope.declare(name);'],
   },
   {
     rule: bareCatchRule,
@@ -106,46 +68,6 @@ const cases: readonly Case[] = [
       'interface A { catch: number }',
       'class A { f() { g().catch((e: unknown) => this.#h(e)); } #h(e: unknown): void { if (!(e instanceof B)) throw e; } }',
       'try { f(); } catch (error) { return named(error); }\nfunction named(e: unknown): B { if (e instanceof B) return e; }',
-    ],
-  },
-  {
-    rule: fileLength,
-    path: pure,
-    violations: [long(601)],
-    nearMisses: [long(600)],
-  },
-  {
-    rule: functionLength,
-    path: pure,
-    violations: [
-      `function f() {\n${long(60)}}`,
-      `export async function f<T>(a: { b: T }): Promise<{ c: T }> {\n${long(60)}}`,
-      `class A {\n  #f(a: number): void {\n${long(60)}}\n}`,
-      `const f = (a: number): number => {\n${long(60)}};`,
-    ],
-    nearMisses: [
-      `function f() {\n${long(58)}}`,
-      `class A {\n${'f() { x(); }\n'.repeat(80)}}`,
-      `f(1);\nif (a) {\n${long(80)}}`,
-      `interface A { f(): { a: number } }\nconst b = {\n${'a: 1,\n'.repeat(80)}};`,
-      `const text = \`function f() {\n${long(80)}}\`;`,
-    ],
-  },
-  {
-    rule: deadFile,
-    path: 'packages/cli/src/main.ts',
-    around: [{ path: 'packages/base/src/hash.ts', text: 'export const a = 1;' }],
-    violations: [
-      'const a = 1;',
-      "// import './hash.ts'\nconst a = '@torc/base/hash';",
-      "import '@torc/base/hash-two';",
-    ],
-    nearMisses: [
-      "import { a } from '@torc/base/hash';",
-      "import type { a } from '../../base/src/hash.ts';",
-      "export { a } from '@torc/base/hash';",
-      "const a = await import('@torc/base/hash');",
-      "new URL('../../base/src/hash.js', import.meta.url);",
     ],
   },
   {
@@ -215,23 +137,6 @@ const cases: readonly Case[] = [
       "const a = 'test.only';",
       'const only = list.only;',
       "test('a', { skip: missing ? 'no redis here' : false }, f);",
-    ],
-  },
-  {
-    rule: typeEscapeHatchRule,
-    path: pure,
-    violations: [
-      'const a = b as any;',
-      '// @ts-ignore\nf();',
-      '/* @ts-nocheck */\nf();',
-      '// @ts-expect-error\nf();',
-      '// @ts-expect-error: x\nf();',
-    ],
-    nearMisses: [
-      "const a = 'b as any';",
-      '// never use `as any` or @ts-ignore\nf();',
-      '// @ts-expect-error the port is sealed on purpose\nf();',
-      'const a = b as anything;',
     ],
   },
   {
@@ -314,17 +219,13 @@ describe('the rule for file names', () => {
   for (const path of misses) it(`accepts ${path}`, () => assert.equal(check(`packages/base/${path}`), 0));
 });
 
-describe('the rule against globals in pure packages', () => {
-  it('reports the line number of the violation', () => {
-    const text = '/** A. */\n\nconst a = `\n\n`;\nconst b = Date.now();\n';
+describe('the lint rules against globals', () => {
+  it('apply to exactly the pure packages of the layer table', () => {
+    const names = /"packages\/\{(.+)\}\/src\/\*\*"/.exec(readFileSync(join(root, '.oxlintrc.json'), 'utf8'))?.[1];
     assert.deepEqual(
-      noImpureGlobalsRule.check([{ path: pure, text }]).map((finding) => finding.line),
-      [6],
+      names?.split(','),
+      layers.filter((layer) => layer.pure).map(({ name }) => name),
     );
-  });
-
-  it('ignores files outside the pure packages', () => {
-    assert.deepEqual(noImpureGlobalsRule.check([{ path: 'packages/server/src/clock.ts', text: 'Date.now();' }]), []);
   });
 });
 

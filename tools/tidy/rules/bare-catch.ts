@@ -12,7 +12,6 @@ import { isPureSource } from '../scope.ts';
 
 export const bareCatchRule: Rule = {
   name: 'bare-catch',
-  advice: false,
   check: (files) => files.filter((file) => isPureSource(file)).flatMap((file) => checkFile(file)),
 };
 

@@ -8,7 +8,6 @@ import { isTypeScript } from '../scope.ts';
 
 export const barrelFileRule: Rule = {
   name: 'barrel',
-  advice: false,
   check: (files) =>
     files
       .filter((file) => isTypeScript(file) && onlyPassesOn(file.text))

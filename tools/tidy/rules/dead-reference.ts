@@ -23,7 +23,6 @@ interface Tree {
 
 export const deadReference: Rule = {
   name: 'dead-reference',
-  advice: false,
   check: (files) => {
     const tree = treeOf(files);
     return files.filter((file) => isDocument(file)).flatMap((file) => checkDocument(file, tree));

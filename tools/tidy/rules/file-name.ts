@@ -7,7 +7,6 @@ const vague = new Set(['util', 'utils', 'helper', 'helpers', 'manager', 'common'
 
 export const fileName: Rule = {
   name: 'file-name',
-  advice: false,
   check: (files) => files.filter((file) => isTypeScript(file)).flatMap((file) => checkName(file)),
 };
 

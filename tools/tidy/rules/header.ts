@@ -5,7 +5,6 @@ import { isPackageSource } from '../scope.ts';
 
 export const headerCommentRule: Rule = {
   name: 'header',
-  advice: false,
   check: (files) =>
     files
       .filter((file) => isPackageSource(file))

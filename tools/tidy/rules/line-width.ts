@@ -10,7 +10,6 @@ import { isCode, isDocument } from '../scope.ts';
 
 export const lineWidth: Rule = {
   name: 'line-width',
-  advice: false,
   check: (files) => [...files.filter(isDocument).flatMap(checkDocument), ...files.filter(isCode).flatMap(checkCode)],
 };
 

@@ -9,7 +9,6 @@ const contexts = new Set(['t', 'context', 'ctx']);
 
 export const skippedTestRule: Rule = {
   name: 'silenced-test',
-  advice: false,
   check: (files) => files.filter((file) => isTest(file)).flatMap((file) => checkFile(file)),
 };
 

@@ -7,7 +7,6 @@ const mark = /\b(TODO|FIXME|XXX)\b/;
 
 export const todoCommentRule: Rule = {
   name: 'unfinished',
-  advice: false,
   check: (files) =>
     files.flatMap((file) => {
       if (isDocument(file)) return marksIn(file.path, file.text, 1);

@@ -116,6 +116,7 @@ function container(row: ContainerRow, group: CommandGroup): Command {
 }
 
 /** Sets every field in one order, so that all commands share one hidden class and property access stays fast. */
+// oxlint-disable-next-line max-lines-per-function -- one object literal must set every field
 function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
   const isCollectionGroup = COLLECTION_GROUPS.includes(group);
   const { name, writes = false, acrossSlots, opensCollections = isCollectionGroup } = row;

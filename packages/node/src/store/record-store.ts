@@ -5,6 +5,7 @@
  * vector. Their records are encoded directly into the memtable (`record/encoded-record.ts`). All other writes take a
  * slower path that decodes the record into objects (`record/write.ts`). Both paths produce the same bytes.
  */
+// oxlint-disable max-lines -- reads and writes share one record view and one version object, to allocate nothing
 import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { STRING } from '@torc/base/record/value-type';

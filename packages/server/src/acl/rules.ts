@@ -17,7 +17,6 @@ const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user do
  * Matches NUL and ASCII whitespace. `\s` is unsuitable: it also matches the byte 0xa0, which occurs inside many UTF-8
  * characters.
  */
-// oxlint-disable-next-line no-control-regex
 const BLANK = /[\0\t-\r ]/;
 
 export class RuleError extends Error {
