@@ -9,7 +9,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { parsePlan } from '@torc/sim/cluster/plan';
 import { runSeed } from '@torc/sim/cluster/seed-run';
 import type { CrashPoint } from '@torc/sim/disk/operations';
@@ -22,6 +21,8 @@ import {
   COMPACTION_STEP_WEIGHTS,
   type StepWeights,
 } from '@torc/sim/runs/script';
+import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
+import { integer, oneOf } from './flag-parsers.ts';
 import { root } from './root.ts';
 import { CORPUS_FILE } from './sim/shrink-plan.ts';
 
@@ -48,26 +49,22 @@ interface CorpusRun {
   readonly found: string;
 }
 
-const { values } = parseArgs({
-  options: {
-    seed: { type: 'string' },
-    steps: { type: 'string', default: '80' },
-    weights: { type: 'string', default: 'plain' },
-    help: { type: 'boolean', default: false },
+const options = await parseCommandLine({
+  name: 'npm run corpus --',
+  description: 'Replays every simulation that has ever failed.',
+  flags: {
+    seed: optionalFlag('--seed <n>', 'run only the single-node simulation with this seed', integer(0)),
+    steps: flag('--steps <n>', 'number of steps, with --seed', integer(0), '80'),
+    weights: flag('--weights <name>', Object.keys(WEIGHTS).join(', '), oneOf(Object.keys(WEIGHTS)), 'plain'),
   },
 });
 
-if (values.help) {
-  process.stdout.write('npm run corpus -- [--seed N --steps N --weights plain|harsh|tables|harsh-tables|flushing]\n');
-  process.exit(0);
-}
-
 function chosenRuns(): readonly CorpusRun[] {
-  if (values.seed === undefined) {
+  const { seed, steps, weights } = options;
+  if (seed === undefined) {
     return JSON.parse(readFileSync(join(root, 'corpus/node-runs.json'), 'utf8')) as readonly CorpusRun[];
   }
-  const { weights } = values;
-  return [{ seed: Number(values.seed), steps: Number(values.steps), weights, change: {}, found: 'selected by --seed' }];
+  return [{ seed, steps, weights, change: {}, found: 'selected by --seed' }];
 }
 
 let bad = 0;
@@ -90,7 +87,7 @@ interface ClusterCorpusRun {
  * option runs only one single-node simulation.
  */
 function clusterRuns(): readonly ClusterCorpusRun[] {
-  if (values.seed !== undefined) return [];
+  if (options.seed !== undefined) return [];
   return JSON.parse(readFileSync(CORPUS_FILE, 'utf8')) as readonly ClusterCorpusRun[];
 }
 

@@ -11,28 +11,25 @@
  * or an expected branch was not reached.
  */
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { enumerateCrashes } from '@torc/sim/runs/crash-enumeration';
 import { EngineRun } from '@torc/sim/runs/engine-run';
 import { TruncationRun } from '@torc/sim/runs/truncation-run';
 import { BitFlipRun } from '@torc/sim/runs/bit-flip-run';
 import { NodeRun } from '@torc/sim/runs/node-run';
 import { COMPACTION_FAULT_STEP_WEIGHTS } from '@torc/sim/runs/script';
+import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
+import { integer } from './flag-parsers.ts';
 import { Progress } from './progress.ts';
 
-const { values } = parseArgs({
-  options: {
-    scripts: { type: 'string' },
-    steps: { type: 'string', default: '22' },
-    seed: { type: 'string', default: '1' },
-    help: { type: 'boolean', default: false },
+const options = await parseCommandLine({
+  name: 'npm run crash --',
+  description: 'Tests recovery from a crash at every disk operation, from bit flips and from truncation.',
+  flags: {
+    scripts: optionalFlag('--scripts <n>', 'number of workloads (default: 12); skips the coverage check', integer(0)),
+    steps: flag('--steps <n>', 'steps in each workload', integer(0), '22'),
+    seed: flag('--seed <n>', 'first seed', integer(0), '1'),
   },
 });
-
-if (values.help) {
-  process.stdout.write('npm run crash -- [--scripts N] [--steps N] [--seed N]\n');
-  process.exit(0);
-}
 
 /**
  * The minimum coverage of a run with the default options. `MIN_POINTS` is the minimum total number of points at which a
@@ -79,9 +76,9 @@ const HARSH_RUNS = 150;
 const DAMAGED_RUNS = 20;
 
 let bad = 0;
-const first = Number(values.seed);
-const checksCounts = values.scripts === undefined;
-const scripts = Number(values.scripts ?? 12);
+const first = options.seed;
+const checksCounts = options.scripts === undefined;
+const scripts = options.scripts ?? 12;
 const points = new Map<string, number>();
 const struck = new Map<string, number>();
 const reached = new Map<string, number>();
@@ -98,7 +95,7 @@ function violation(text: string): void {
 const crashes = new Progress('crash points', scripts);
 for (let seed = first; seed < first + scripts; seed += 1) {
   let here = 0;
-  for await (const run of enumerateCrashes(seed, Number(values.steps))) {
+  for await (const run of enumerateCrashes(seed, options.steps)) {
     here += 1;
     crashes.at(seed - first + Math.min(0.99, here / USUAL_POINTS));
     add(points, new Map([[run.loss, 1]]));

@@ -13,33 +13,36 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { RunTotals, type RunTotalsJson } from '@torc/sim/cluster/run-totals';
+import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
+import { anyText, integer } from './flag-parsers.ts';
+import { freshSeed } from './sim/fresh-seed.ts';
 import { runCommand, stopAll } from './check/command.ts';
 import { schedule } from './check/schedule.ts';
 import type { Step } from './check/step.ts';
 import { binFolder } from './root.ts';
-import { freshSeed, parseIntegerOption } from './sim/numeric-options.ts';
 
-const text = { type: 'string' } as const;
-const { values } = parseArgs({
-  options: { seed: text, seeds: text, only: text, help: { type: 'boolean', default: false } },
+const options = await parseCommandLine({
+  name: 'npm run test:deep --',
+  description: 'Runs every test, and further checks with fresh seeds.',
+  flags: {
+    seed: optionalFlag('--seed <n>', 'first seed (default: random)', integer(0)),
+    seeds: flag('--seeds <n>', 'number of cluster simulations', integer(1), '300'),
+    only: optionalFlag(
+      '--only <step>',
+      'tests, crash, bugs, nodes, clients, small-disks, dc-loss, kubernetes or seeds',
+      anyText,
+    ),
+  },
 });
 
-if (values.help) {
-  process.stdout.write(
-    'npm run test:deep -- [--seed N] [--seeds N] [--only tests|crash|bugs|nodes|clients|small-disks|dc-loss|kubernetes|seeds]\n',
-  );
-  process.exit(0);
-}
-
-const SEEDS = parseIntegerOption('seeds', values.seeds, 300, 1);
+const SEEDS = options.seeds;
 const SEEDS_A_STEP = Math.min(25, SEEDS);
 const STEP_LIMIT_MS = 3 * 60 * 60_000;
 const CLIENT_MATRIX = '../packages/server/test/clients/cluster-matrix.deep.test.ts';
 const SMALL_DISKS = '../packages/server/test/nemesis/small-disks.long.test.ts';
 
-const first = parseIntegerOption('seed', values.seed, freshSeed());
+const first = options.seed ?? freshSeed();
 const folder = mkdtempSync(join(tmpdir(), 'torc-deep-'));
 
 function step(name: string, about: string, file: string, args: readonly string[]): Step {
@@ -83,9 +86,9 @@ const all: readonly Step[] = [
   step('kubernetes', 'the manifest, under a real control plane', 'kubernetes/main.ts', []),
   ...Array.from({ length: Math.ceil(SEEDS / SEEDS_A_STEP) }, (_, at) => seedsFrom(at * SEEDS_A_STEP)),
 ];
-const steps = all.filter(({ name }) => name.startsWith(values.only ?? ''));
+const steps = all.filter(({ name }) => name.startsWith(options.only ?? ''));
 if (steps.length === 0) {
-  process.stderr.write(`unknown step: ${values.only}; the steps are ${all.map(({ name }) => name).join(', ')}\n`);
+  process.stderr.write(`unknown step: ${options.only}; the steps are ${all.map(({ name }) => name).join(', ')}\n`);
   process.exit(2);
 }
 

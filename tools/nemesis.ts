@@ -5,76 +5,50 @@ import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { FAULT_NAMES, FAULTS, type FaultName } from '@torc/testkit/nemesis/faults/faults';
 import { reportLines } from '@torc/testkit/nemesis/report';
 import { runNemesis } from '@torc/testkit/nemesis/run';
-import { parseMinutesOption, parseIntegerOption } from './sim/numeric-options.ts';
-
-const help = `npm run nemesis -- [options]
-
-  --minutes M      duration (default: 3); SIGTERM ends the load early, and the ring is still verified
-  --seed N         fixes the order, targets and durations of the faults; exact timing depends on the machine
-  --faults LIST    comma-separated fault names, all, or none (default: all)
-  --longest S      maximum duration of a fault, in seconds (default: 60)
-  --nodes K        number of nodes (default: 5)
-  --clients C      clients in each of the two workloads, half at strict and half at quorum (default: 16)
-  --think MS       mean pause between a client's operations (default: 10)
-  --large C        clients that send large transactions, scripts and commands (default: 2)
-  --calm S         length of the periods without faults, in which an election fails the run (default: 30);
-                   0 turns this check off, which a busy machine needs
-  --json FILE      write the report as JSON; - prints it instead of the table
-  --keep           keep data and logs even if the run passes
-  --help           show this help
-
-Faults:
-${FAULT_NAMES.map((name) => `  ${name.padEnd(17)}${FAULTS[name].summary}`).join('\n')}
-
-Exit codes: 0 passed; 1 a violation, a crash, an election without a fault or no convergence (data and logs are kept);
-2 invalid arguments.
-`;
+import { booleanFlag, flag, helpList, optionalFlag, parseCommandLine } from './command-line.ts';
+import { anyText, integer, oneOf, positiveNumber } from './flag-parsers.ts';
 
 const LARGE_SIZE = 80_000;
 
 const UNSHARE = ['--map-root-user', '--mount'];
 
-const text = { type: 'string' } as const;
-const flag = { type: 'boolean', default: false } as const;
-const options = {
-  minutes: text,
-  seed: text,
-  faults: text,
-  longest: text,
-  nodes: text,
-  clients: text,
-  think: text,
-  large: text,
-  calm: text,
-  json: text,
-  keep: flag,
-  help: flag,
-};
+const options = await parseCommandLine({
+  name: 'npm run nemesis --',
+  description: 'Runs a ring of real processes under load and faults, then heals the faults and verifies every key.',
+  flags: {
+    minutes: flag('--minutes <m>', 'duration; SIGTERM ends the load early, and still verifies', positiveNumber, '3'),
+    seed: optionalFlag('--seed <n>', 'fixes the order, targets and durations of faults, but not their timing', anyText),
+    faults: flag('--faults <list>', 'comma-separated fault names, all, or none', parseFaults, 'all'),
+    longest: flag('--longest <s>', 'maximum duration of a fault', integer(1), '60'),
+    nodes: flag('--nodes <n>', 'number of nodes', integer(3), '5'),
+    clients: flag(
+      '--clients <n>',
+      'clients in each of two workloads, half at strict, half at quorum',
+      integer(2),
+      '16',
+    ),
+    think: flag('--think <ms>', "mean pause between a client's operations", integer(0), '10'),
+    large: flag('--large <n>', 'clients that send large transactions, scripts and commands', integer(0), '2'),
+    calm: flag(
+      '--calm <s>',
+      'length of the periods without faults, in which an election fails the run; a busy machine needs 0, for no check',
+      integer(0),
+      '30',
+    ),
+    json: optionalFlag('--json <file>', 'write the report as JSON; - prints it instead of the table', anyText),
+    keep: booleanFlag('--keep', 'keep data and logs even if the run passes'),
+  },
+  footer: `${helpList('Faults', FAULT_NAMES, (name) => FAULTS[name].summary)}
 
-type Values = ReturnType<typeof parseArgs<{ options: typeof options }>>['values'];
+Exit codes: 0 passed; 1 a violation, a crash, an election without a fault or no convergence (data and logs are kept);
+2 invalid arguments.`,
+});
 
-function refuse(message: string): never {
-  process.stderr.write(`${message}\n`);
-  process.exit(2);
-}
-
-function parsed(): Values {
-  try {
-    return parseArgs({ options }).values;
-  } catch (error) {
-    return refuse(`${(error as Error).message}; --help lists the options`);
-  }
-}
-
-function faultsOf(list: string = 'all'): readonly FaultName[] {
-  const words = list.toLowerCase().match(/[^,\s]+/g) ?? [''];
-  const wrong = words.find((word) => !['all', 'none', ...FAULT_NAMES].includes(word));
-  if (wrong !== undefined)
-    refuse(`unknown fault '${wrong}'. --faults takes all, none, or any of: ${FAULT_NAMES.join(',')}`);
+function parseFaults(list: string): readonly FaultName[] {
+  const words = (list.toLowerCase().match(/[^,\s]+/g) ?? ['']).map(oneOf(['all', 'none', ...FAULT_NAMES]));
   return FAULT_NAMES.filter((name) => words.includes('all') || words.includes(name));
 }
 
@@ -89,18 +63,18 @@ function enterNamespace(): void {
   execve?.('/usr/bin/env', command, { ...process.env, NEMESIS_UNSHARED: '1' });
 }
 
-async function nemesis(values: Values): Promise<void> {
+async function nemesis(): Promise<void> {
   const plan = {
-    seed: values.seed ?? String(randomInt(2 ** 32)),
-    seconds: parseMinutesOption(values.minutes, 3) * 60,
-    faults: faultsOf(values.faults),
-    longestMs: parseIntegerOption('longest', values.longest, 60, 1) * 1000,
-    nodes: parseIntegerOption('nodes', values.nodes, 5, 3),
-    clients: parseIntegerOption('clients', values.clients, 16, 2),
-    thinkMs: parseIntegerOption('think', values.think, 10),
-    large: { clients: parseIntegerOption('large', values.large, 2), size: LARGE_SIZE },
-    calmMs: parseIntegerOption('calm', values.calm, 30) * 1000,
-    keeps: values.keep,
+    seed: options.seed ?? String(randomInt(2 ** 32)),
+    seconds: options.minutes * 60,
+    faults: options.faults,
+    longestMs: options.longest * 1000,
+    nodes: options.nodes,
+    clients: options.clients,
+    thinkMs: options.think,
+    large: { clients: options.large, size: LARGE_SIZE },
+    calmMs: options.calm * 1000,
+    keeps: options.keep,
   };
   if (plan.faults.includes('full-disk')) enterNamespace();
   const early = new AbortController();
@@ -110,11 +84,9 @@ async function nemesis(values: Values): Promise<void> {
   progress(`seed ${plan.seed}`);
   const report = await runNemesis({ ...plan, signal: early.signal, progress });
   const json = `${JSON.stringify(report, undefined, 2)}\n`;
-  process.stdout.write(values.json === '-' ? json : `\n${reportLines(report).join('\n')}\n`);
-  if (values.json !== undefined && values.json !== '-') writeFileSync(values.json, json);
+  process.stdout.write(options.json === '-' ? json : `\n${reportLines(report).join('\n')}\n`);
+  if (options.json !== undefined && options.json !== '-') writeFileSync(options.json, json);
   process.exitCode = report.isSound ? 0 : 1;
 }
 
-const values = parsed();
-if (values.help) process.stdout.write(help);
-else await nemesis(values);
+await nemesis();

@@ -4,7 +4,6 @@
  * `test:deep` runs this script; `npm test` does only a few such simulations.
  */
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { CRASH_MOMENTS } from '@torc/sim/disk/operations';
 import { SimRandom } from '@torc/sim/random';
 import { EngineRun } from '@torc/sim/runs/engine-run';
@@ -15,21 +14,21 @@ import {
   DISK_FAULT_STEP_WEIGHTS,
   type StepWeights,
 } from '@torc/sim/runs/script';
-import { parseIntegerOption } from './sim/numeric-options.ts';
+import { flag, parseCommandLine } from './command-line.ts';
+import { integer } from './flag-parsers.ts';
 
-const text = { type: 'string' } as const;
-const { values } = parseArgs({ options: { seed: text, runs: text, help: { type: 'boolean', default: false } } });
-
-if (values.help) {
-  process.stdout.write('node tools/node-runs.ts [--seed N] [--runs N]\n');
-  process.exit(0);
-}
+const { first, runs } = await parseCommandLine({
+  name: 'node tools/node-runs.ts',
+  description: 'Simulates a single node, and the storage engine alone, on many seeds.',
+  flags: {
+    first: flag('--seed <n>', 'first seed', integer(0), '1'),
+    runs: flag('--runs <n>', 'number of seeds', integer(1), '200'),
+  },
+});
 
 const SHAPES: readonly StepWeights[] = [COMPACTION_FAULT_STEP_WEIGHTS, DISK_FAULT_STEP_WEIGHTS, FLUSH_STEP_WEIGHTS];
 const STEPS = 80;
 
-const first = parseIntegerOption('seed', values.seed, 1);
-const runs = parseIntegerOption('runs', values.runs, 200, 1);
 let bad = 0;
 
 function tell(what: string, seed: number, violations: readonly string[]): void {

@@ -5,101 +5,53 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { PLANTED_BUGS, type PlantedBug } from '@torc/base/ports/probe';
-import { TRAFFIC_PATTERNS, generatePlan, seedChangesSharding } from '@torc/sim/cluster/plan-generator';
+import { generatePlan } from '@torc/sim/cluster/plan-generator';
 import { parsePlan, type ClusterPlan } from '@torc/sim/cluster/plan';
+import { booleanFlag, flag, optionalFlag, parseCommandLine } from './command-line.ts';
+import { anyText, integer, oneOf, positiveNumber } from './flag-parsers.ts';
+import { freshSeed } from './sim/fresh-seed.ts';
+import { PLAN_FLAGS, planOptions } from './sim/plan-flags.ts';
 import { runSeeds } from './sim/run-seeds.ts';
 import { runReplicationSim } from './sim/run-leaders.ts';
 import { runScenario } from './sim/run-scenario.ts';
 import { shrinkFailingPlan } from './sim/shrink-plan.ts';
-import { freshSeed, parseMinutesOption, parseIntegerOption } from './sim/numeric-options.ts';
 
-const help = `npm run sim -- [options]
-
-Runs whole clusters on simulated disks, networks and clocks, injects faults, heals them, and checks the results.
-
-  --seed N         first seed (default: 1)
-  --fresh          start from a random seed, and print it
-  --seeds N        number of seeds (default: 20, or 1 with --seed)
-  --minutes M      run new seeds for M minutes instead of a fixed number
-  --jobs J         number of seeds to run in parallel processes (default: 1)
-  --operations N   client operations per run (default: 2200)
-  --faults N       faults per run (default: 14, plus one per simulated minute or trickle round)
-  --changes N      membership changes per run (default: random, up to 0.4 per fault)
-  --layouts        keep changing the layout of database 0 in every run (default: in one of four)
-  --pace P         dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours
-  --dcs N          1, 2 or 3 data centres (default: random)
-  --plan FILE      run a stored plan instead of seeds
-  --verbose        print the trace of each run
-  --shrink         search for the smallest plan that fails in the same way as the first seed
-  --runs N         maximum number of runs for --shrink (default: 300)
-  --out FILE       write the shrunk plan to FILE instead of printing it
-  --keep WORDS     add the shrunk plan to the corpus, with WORDS as its description
-  --plant BUG      enable a planted bug
-  --leaders        simulate only the replication protocol, on in-memory stores (thousands of seeds a minute)
-  --scenario NAME  run a scripted scenario, such as dc-loss
-  --json FILE      write the totals as JSON
-  --help           show this help
-`;
-
-const text = { type: 'string' } as const;
-const flag = { type: 'boolean', default: false } as const;
-const { values } = parseArgs({
-  options: {
-    seed: text,
-    fresh: flag,
-    seeds: text,
-    minutes: text,
-    jobs: text,
-    operations: text,
-    faults: text,
-    changes: text,
-    layouts: flag,
-    pace: text,
-    dcs: text,
-    plan: text,
-    verbose: flag,
-    shrink: flag,
-    runs: text,
-    out: text,
-    keep: text,
-    plant: text,
-    scenario: text,
-    leaders: flag,
-    json: text,
-    help: flag,
+const options = await parseCommandLine({
+  name: 'npm run sim --',
+  description:
+    'Runs whole clusters on simulated disks, networks and clocks, injects faults, heals them, and checks the ' +
+    'results.',
+  flags: {
+    seed: optionalFlag('--seed <n>', 'first seed (default: 1)', integer(0)),
+    fresh: booleanFlag('--fresh', 'start from a random seed, and print it'),
+    seeds: optionalFlag('--seeds <n>', 'number of seeds (default: 20, or 1 with --seed)', integer(0)),
+    minutes: optionalFlag('--minutes <m>', 'run new seeds for this time instead of a fixed number', positiveNumber),
+    jobs: flag('--jobs <n>', 'number of seeds to run in parallel processes', integer(1), '1'),
+    operations: flag('--operations <n>', 'client operations per run', integer(1), '2200'),
+    ...PLAN_FLAGS,
+    dcs: optionalFlag('--dcs <n>', '1, 2 or 3 data centres (default: random)', oneOf([1, 2, 3])),
+    plan: optionalFlag('--plan <file>', 'run a stored plan instead of seeds', anyText),
+    verbose: booleanFlag('--verbose', 'print the trace of each run'),
+    shrink: booleanFlag('--shrink', 'search for the smallest plan that fails in the same way as the first seed'),
+    maxRuns: flag('--runs <n>', 'maximum number of runs for --shrink', integer(1), '300'),
+    out: optionalFlag('--out <file>', 'write the shrunk plan to a file instead of printing it', anyText),
+    keep: optionalFlag('--keep <words>', 'add the shrunk plan to the corpus, with this description', anyText),
+    plant: optionalFlag('--plant <bug>', 'enable a planted bug', oneOf(PLANTED_BUGS)),
+    leaders: booleanFlag('--leaders', 'simulate only the replication protocol (thousands of seeds a minute)'),
+    scenario: optionalFlag('--scenario <name>', 'run a scripted scenario, such as dc-loss', anyText),
+    json: optionalFlag('--json <file>', 'write the totals as JSON', anyText),
   },
 });
 
-if (values.help) {
-  process.stdout.write(help);
-  process.exit(0);
-}
-
-function oneOf<T extends string>(name: string, given: string, all: readonly T[]): T {
-  const found = all.find((each) => each === given);
-  if (found !== undefined) return found;
-  process.stderr.write(`--${name} takes one of ${all.join(', ')}, not ${given}\n`);
-  process.exit(2);
-}
-
-const first = values.fresh ? freshSeed() : parseIntegerOption('seed', values.seed, 1);
-const count = parseIntegerOption('seeds', values.seeds, values.seed === undefined ? 20 : 1);
-const untilMs =
-  values.minutes === undefined ? undefined : performance.now() + parseMinutesOption(values.minutes, 1) * 60_000;
-const planted: readonly PlantedBug[] = values.plant === undefined ? [] : [oneOf('plant', values.plant, PLANTED_BUGS)];
+const first = options.fresh ? freshSeed() : (options.seed ?? 1);
+const count = options.seeds ?? (options.seed === undefined ? 20 : 1);
+const untilMs = options.minutes === undefined ? undefined : performance.now() + options.minutes * 60_000;
+const planted: readonly PlantedBug[] = options.plant === undefined ? [] : [options.plant];
 
 function planOfSeed(seed: number): ClusterPlan {
-  return generatePlan({
-    seed,
-    changesLayout: values.layouts || seedChangesSharding(seed),
-    operations: parseIntegerOption('operations', values.operations, 2200, 1),
-    ...(values.faults === undefined ? {} : { faults: parseIntegerOption('faults', values.faults, 14) }),
-    ...(values.changes === undefined ? {} : { changes: parseIntegerOption('changes', values.changes, 0) }),
-    ...(values.pace === undefined ? {} : { pace: oneOf('pace', values.pace, TRAFFIC_PATTERNS) }),
-    ...(values.dcs === undefined ? {} : { dcs: Number(oneOf('dcs', values.dcs, ['1', '2', '3'])) as 1 | 2 | 3 }),
-  });
+  const { operations, dcs } = options;
+  return generatePlan({ ...planOptions(seed, options), operations, ...(dcs === undefined ? {} : { dcs }) });
 }
 
 /**
@@ -107,8 +59,8 @@ function planOfSeed(seed: number): ClusterPlan {
  * successive seed.
  */
 function plans(): () => ClusterPlan | undefined {
-  if (values.plan !== undefined) {
-    const stored = [parsePlan(JSON.parse(readFileSync(values.plan, 'utf8')))];
+  if (options.plan !== undefined) {
+    const stored = [parsePlan(JSON.parse(readFileSync(options.plan, 'utf8')))];
     return () => stored.shift();
   }
   let seed = first;
@@ -119,22 +71,21 @@ function plans(): () => ClusterPlan | undefined {
 }
 
 async function main(): Promise<boolean> {
-  const { shrink, out, keep, verbose, scenario } = values;
+  const { shrink, maxRuns, out, keep, jobs, verbose, scenario } = options;
   if (scenario !== undefined) return runScenario(scenario, verbose);
-  if (values.fresh) process.stdout.write(`first seed ${first}\n`);
-  if (values.leaders) {
+  if (options.fresh) process.stdout.write(`first seed ${first}\n`);
+  if (options.leaders) {
     const goesOn = (done: number): boolean => (untilMs === undefined ? done < count : performance.now() < untilMs);
     return runReplicationSim({ first, goesOn, planted, verbose });
   }
   const next = plans();
   if (shrink) {
     const plan = next();
-    const maxRuns = parseIntegerOption('runs', values.runs, 300, 1);
     return plan === undefined || !(await shrinkFailingPlan(plan, { planted, maxRuns, out, keep }));
   }
-  const totals = await runSeeds({ jobs: parseIntegerOption('jobs', values.jobs, 1, 1), planted, verbose, next });
+  const totals = await runSeeds({ jobs, planted, verbose, next });
   process.stdout.write(`\n${totals.lines().join('\n')}\n`);
-  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(totals.data, undefined, 2)}\n`);
+  if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(totals.data, undefined, 2)}\n`);
   return totals.data.violations.length === 0;
 }
 

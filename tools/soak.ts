@@ -7,43 +7,26 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
-import { TRAFFIC_PATTERNS, generatePlan, seedChangesSharding } from '@torc/sim/cluster/plan-generator';
+import { generatePlan } from '@torc/sim/cluster/plan-generator';
 import { RunTotals, type RunTotalsJson } from '@torc/sim/cluster/run-totals';
 import type { SeedResult } from '@torc/sim/cluster/seed-run';
+import { flag, Flag, optionalFlag, parseCommandLine } from './command-line.ts';
+import { anyText, integer, positiveNumber } from './flag-parsers.ts';
+import { freshSeed } from './sim/fresh-seed.ts';
+import { PLAN_FLAGS, planOptions } from './sim/plan-flags.ts';
 import { SeedPool } from './sim/seed-pool.ts';
-import { freshSeed, parseMinutesOption, parseIntegerOption } from './sim/numeric-options.ts';
 
-const help = `npm run sim:soak -- [options]
-
-  --minutes M      duration (default: 10)
-  --hours H        run until H hours have been simulated, however long that takes
-  --seed N         first seed (default: random)
-  --jobs J         number of parallel processes (default: 2)
-  --pace P         pace of all seeds, as for npm run sim
-  --faults N       faults per seed, as for npm run sim
-  --changes N      membership changes per seed, as for npm run sim
-  --layouts        change layouts in every seed, as for npm run sim
-  --json FILE      write the totals as JSON
-  --sum FILE ...   add up files written by --json, without running any seeds
-  --help           show this help
-`;
-
-const text = { type: 'string' } as const;
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    minutes: text,
-    hours: text,
-    seed: text,
-    jobs: text,
-    pace: text,
-    faults: text,
-    changes: text,
-    layouts: { type: 'boolean', default: false },
-    json: text,
-    sum: { type: 'boolean', default: false },
-    help: { type: 'boolean', default: false },
+const options = await parseCommandLine({
+  name: 'npm run sim:soak --',
+  description: 'Runs cluster simulations with many seeds, in several processes.',
+  flags: {
+    minutes: optionalFlag('--minutes <m>', 'duration (default: 10, or unlimited with --hours)', positiveNumber),
+    hours: optionalFlag('--hours <h>', 'run until this many hours have been simulated', integer(1)),
+    seed: optionalFlag('--seed <n>', 'first seed (default: random)', integer(0)),
+    jobs: flag('--jobs <n>', 'number of parallel processes', integer(1), '2'),
+    ...PLAN_FLAGS,
+    json: optionalFlag('--json <file>', 'write the totals as JSON', anyText),
+    sum: new Flag<readonly string[] | undefined>('--sum <files...>', 'only add up files that --json wrote'),
   },
 });
 
@@ -73,45 +56,27 @@ function summary(): void {
 }
 
 function store(): void {
-  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(totals.data, undefined, 2)}\n`);
+  if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(totals.data, undefined, 2)}\n`);
 }
 
 function told(run: SeedResult): void {
   totals.add(run);
   for (const violation of run.violations) process.stdout.write(`\nVIOLATION seed ${run.seed}: ${violation}\n`);
   if (run.violations.length === 0) return;
-  const given = (['pace', 'faults', 'changes'] as const).filter((name) => values[name] !== undefined);
-  const flags = given.map((name) => ` --${name} ${values[name]}`).join('');
-  process.stdout.write(`  npm run sim -- --seed ${run.seed}${flags}${values.layouts ? ' --layouts' : ''} --shrink\n`);
+  const given = (['pace', 'faults', 'changes'] as const).filter((name) => options[name] !== undefined);
+  const flags = given.map((name) => ` --${name} ${options[name]}`).join('');
+  process.stdout.write(`  npm run sim -- --seed ${run.seed}${flags}${options.layouts ? ' --layouts' : ''} --shrink\n`);
 }
 
 async function soak(): Promise<void> {
-  const hours = parseIntegerOption('hours', values.hours, Number.MAX_SAFE_INTEGER, 1);
-  const isTimed = values.minutes !== undefined || values.hours === undefined;
-  const minutes = isTimed ? parseMinutesOption(values.minutes, 10) : Number.POSITIVE_INFINITY;
-  const pace = TRAFFIC_PATTERNS.find((one) => one === values.pace);
-  if (values.pace !== undefined && pace === undefined) {
-    process.stderr.write(`--pace takes one of ${TRAFFIC_PATTERNS.join(', ')}, not ${values.pace}\n`);
-    process.exitCode = 2;
-    return;
-  }
-  const faults = values.faults === undefined ? {} : { faults: parseIntegerOption('faults', values.faults, 0) };
-  const changes = values.changes === undefined ? {} : { changes: parseIntegerOption('changes', values.changes, 0) };
-  let seed = parseIntegerOption('seed', values.seed, freshSeed());
+  const { hours = Infinity, minutes = hours === Infinity ? 10 : Infinity } = options;
+  let seed = options.seed ?? freshSeed();
   process.stdout.write(`first seed ${seed}\n`);
   const pool = new SeedPool({
-    jobs: parseIntegerOption('jobs', values.jobs, 2, 1),
+    jobs: options.jobs,
     planted: [],
     next: () =>
-      minutesSoFar() < minutes && totals.hours < hours
-        ? generatePlan({
-            changesLayout: values.layouts || seedChangesSharding(seed),
-            seed: seed++,
-            ...faults,
-            ...changes,
-            ...(pace === undefined ? {} : { pace }),
-          })
-        : undefined,
+      minutesSoFar() < minutes && totals.hours < hours ? generatePlan(planOptions(seed++, options)) : undefined,
     onRun: told,
   });
   const isTerminal = process.stdout.isTTY;
@@ -124,9 +89,8 @@ async function soak(): Promise<void> {
   summary();
 }
 
-if (values.help) process.stdout.write(help);
-else if (values.sum) {
-  for (const file of positionals) totals.merge(JSON.parse(readFileSync(file, 'utf8')) as RunTotalsJson);
+if (options.sum !== undefined) {
+  for (const file of options.sum) totals.merge(JSON.parse(readFileSync(file, 'utf8')) as RunTotalsJson);
   process.stdout.write(`${totals.lines().join('\n')}\n`);
   store();
 } else await soak();

@@ -1,10 +1,10 @@
-/** Runs Linux's `runPerf`, and provides the Node flags that it needs. */
+/** Runs Linux's `perf`, and provides the Node flags that it needs. */
 import { execFile, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 /**
- * Node flags that make V8 write a symbol map of its compiled functions, for `runPerf`. `--logfile=+` sends V8's own log
+ * Node flags that make V8 write a symbol map of its compiled functions, for `perf`. `--logfile=+` sends V8's own log
  * to a temporary file.
  */
 export const PERF_FLAGS: readonly string[] = ['--perf-basic-prof', '--logfile=+', '--no-logfile-per-isolate'];
@@ -34,7 +34,7 @@ export async function runPerf(...args: readonly string[]): Promise<string> {
   return (await promisify(execFile)('perf', args, { maxBuffer: 500 * 1024 * 1024 })).stdout;
 }
 
-/** Removes the checkout's path from a `runPerf` symbol name. */
+/** Removes the checkout's path from a `perf` symbol name. */
 export function shortSymbolName(symbol: string): string {
   return symbol.replace(/file:\S*\/packages\//, '');
 }

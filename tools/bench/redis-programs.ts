@@ -5,7 +5,6 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { root } from '../root.ts';
 import { versionOf } from './machine.ts';
-import { STRING_OPTION } from './run-options.ts';
 
 export type RedisProduct = 'redis' | 'valkey';
 
@@ -20,13 +19,8 @@ export type ServerLookupResult = { readonly software: string } | { readonly miss
 
 const PACKAGES: Readonly<Record<RedisProduct, string>> = { redis: 'redis-server=8.8', valkey: 'valkey-server=9.1' };
 
-export const redisArguments = { redis: STRING_OPTION, valkey: STRING_OPTION } as const;
-
-export const redisHelp = `  --redis FOLDER    the folder with redis-server and redis-benchmark (build/bench/redis/bin, else the PATH)
-  --valkey FOLDER   the folder with valkey-server (build/bench/valkey/bin, else the PATH)`;
-
 /** Throws if a folder that the user named lacks its program. */
-export function redisPrograms(folders: Readonly<Partial<Record<RedisProduct, string>>>): RedisPrograms {
+export function redisPrograms(folders: Readonly<Record<RedisProduct, string | undefined>>): RedisPrograms {
   const locate = (product: RedisProduct, name: string): string => {
     const named = folders[product];
     const file = resolve(named ?? join(root, 'build', 'bench', product, 'bin'), name);

@@ -5,30 +5,25 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { measureCrashes, measureFalseAlarms, measureMassFailure } from '@torc/sim/gossip/measurements';
+import { booleanFlag, flag, parseCommandLine } from '../command-line.ts';
+import { integer, listOf } from '../flag-parsers.ts';
 import { root } from '../root.ts';
 import { curvesSvg } from './curves-svg.ts';
 
 const PICTURE = 'docs/internals/gossip.svg';
-const USAGE = 'npm run gossip -- [--nodes 3,30,100,300,1000] [--seed 1] [--write]\n';
 const CRASHES = 3;
 const WATCH_MS = 30_000;
 
-const { values } = parseArgs({
-  options: {
-    nodes: { type: 'string', default: '3,30,100,300,1000' },
-    seed: { type: 'string', default: '1' },
-    write: { type: 'boolean', default: false },
-    help: { type: 'boolean', default: false },
+const { sizes, seed, write } = await parseCommandLine({
+  name: 'npm run gossip --',
+  description: 'Simulates gossip at several ring sizes, and prints a table.',
+  flags: {
+    sizes: flag('--nodes <list>', 'ring sizes', listOf(integer(3)), '3,30,100,300,1000'),
+    seed: flag('--seed <n>', 'seed of the simulator', integer(0), '1'),
+    write: booleanFlag('--write', `also redraw ${PICTURE}`),
   },
 });
-const sizes = values.nodes.split(',').map(Number);
-const seed = Number(values.seed);
-if (values.help || !Number.isInteger(seed) || !sizes.every((nodes) => Number.isInteger(nodes) && nodes >= 3)) {
-  (values.help ? process.stdout : process.stderr).write(`${USAGE}Each size in --nodes must be at least 3.\n`);
-  process.exit(values.help ? 0 : 2);
-}
 
 printRow([
   'nodes',
@@ -61,7 +56,7 @@ const rows = sizes.map((nodes) => {
   return { crash, mass };
 });
 
-if (values.write) {
+if (write) {
   const svg = curvesSvg(sizes, [
     { title: 'Rounds until all know a verdict', curves: { 'one crash': rows.map(({ crash }) => crash.rounds) } },
     {

@@ -1,29 +1,32 @@
 /** `npm run growth`: changes the membership of a ring of real processes under load, then verifies every key. */
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { SimRandom } from '@torc/sim/random';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
-import { freshSeed, parseIntegerOption } from '../sim/numeric-options.ts';
+import { defineCommand, flag, optionalFlag, createProgram, runProgram } from '../command-line.ts';
+import { anyText, integer } from '../flag-parsers.ts';
+import { freshSeed } from '../sim/fresh-seed.ts';
 import { growAndShrink, type Phase } from './curve.ts';
 import { curveSvg } from './curve-svg.ts';
 import { MembershipChurn } from './membership-churn.ts';
 
-const help = `npm run growth -- changes [--count N] [--seed N]
-    make N additions, removals, replacements and weight changes (default: 50), with a kill -9 during every third
-npm run growth -- curve [--svg FILE]
-    grow a standalone node to 3 and 9 members, shrink it to 3, and report throughput and latency in each phase
+const CHANGES_COMMAND = defineCommand({
+  name: 'changes',
+  description: 'make additions, removals, replacements and weight changes, with a kill -9 during every third',
+  flags: {
+    count: flag('--count <n>', 'number of changes', integer(1), '50'),
+    seed: optionalFlag('--seed <n>', 'seed of the changes (default: random)', integer(0)),
+  },
+});
 
-Exit codes: 0 nothing was lost, and no request failed twice; 1 otherwise; 2 invalid arguments.
-`;
+const CURVE_COMMAND = defineCommand({
+  name: 'curve',
+  description: 'grow a standalone node to 3 and 9 members, shrink it to 3, and report throughput and latency',
+  flags: { svg: optionalFlag('--svg <file>', 'draw the throughput into this file', anyText) },
+});
 
-const text = { type: 'string' } as const;
-
-function refuse(message: string): never {
-  process.stderr.write(`${message}\n\n${help}`);
-  process.exit(2);
-}
+const EXIT_CODES = 'Exit codes: 0 nothing was lost, and no request failed twice; 1 otherwise; 2 invalid arguments.';
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -54,22 +57,16 @@ async function curve(ring: ResizableRing, load: CheckedLoad, svg: string | undef
   if (svg !== undefined) writeFileSync(svg, curveSvg(rates, phases));
 }
 
-async function main(): Promise<number> {
-  const options = { count: text, seed: text, svg: text, help: { type: 'boolean' } } as const;
-  const { values, positionals } = parsed(() => parseArgs({ options, allowPositionals: true }));
-  if (values.help === true) {
-    process.stdout.write(help);
-    return 0;
-  }
-  const isCurve = positionals.join() === 'curve';
-  if (!isCurve && positionals.join() !== 'changes') refuse('expected a subcommand: changes or curve');
-  const count = parseIntegerOption('count', values.count, 50, 1);
-  const seed = parseIntegerOption('seed', values.seed, freshSeed());
+async function runUnderLoad(
+  name: 'changes' | 'curve',
+  change: (ring: ResizableRing, load: CheckedLoad) => Promise<void>,
+): Promise<void> {
+  const isCurve = name === 'curve';
   await using ring = new ResizableRing();
   await (isCurve ? ring.startStandalone() : ring.bootstrap(4));
   const load = new CheckedLoad({ ports: () => ring.ports, clients: 16, thinkMs: isCurve ? 0 : 10, valueBytes: 256 });
   try {
-    await (isCurve ? curve(ring, load, values.svg) : changes(ring, load, count, seed));
+    await change(ring, load);
     await load.check();
     await ring.waitForKeyCount(load.keys);
     await ring.run('torc converge --wait && torc verify');
@@ -87,15 +84,16 @@ async function main(): Promise<number> {
     load.violations.join('\n') ||
       'nothing was lost, no request failed twice, all replicas are equal, and no stale replica remains',
   );
-  return load.violations.length === 0 ? 0 : 1;
+  process.exitCode = load.violations.length === 0 ? 0 : 1;
 }
 
-function parsed<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    return refuse((error as Error).message);
-  }
-}
-
-process.exitCode = await main();
+await runProgram(
+  createProgram('npm run growth --', 'Changes the membership of a ring under load, then verifies every key.')
+    .addHelpText('afterAll', `\n${EXIT_CODES}`)
+    .addCommand(
+      CHANGES_COMMAND.create(({ count, seed = freshSeed() }) =>
+        runUnderLoad('changes', (ring, load) => changes(ring, load, count, seed)),
+      ),
+    )
+    .addCommand(CURVE_COMMAND.create(({ svg }) => runUnderLoad('curve', (ring, load) => curve(ring, load, svg)))),
+);

@@ -4,12 +4,19 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseClusterOptions } from './options.ts';
+import { CLUSTER_COMMAND, type ClusterOptions } from './options.ts';
 import { checkRingTargets } from './ring-targets.ts';
 import { type ClusterMeasurement, type ClusterResult, type PlannedWorkload, workloadName } from './workloads.ts';
 
+function optionsOf(args: string): ClusterOptions {
+  let options: ClusterOptions | undefined;
+  const command = CLUSTER_COMMAND.create((parsed) => void (options = parsed));
+  command.configureOutput({ writeErr: () => {} }).parse(args.split(' '), { from: 'user' });
+  return options ?? assert.fail('the command did not run');
+}
+
 function rowsOf(args: string): readonly PlannedWorkload[] {
-  return parseClusterOptions(args.split(' '))?.rows ?? [];
+  return optionsOf(args).rows;
 }
 
 /**
@@ -55,6 +62,11 @@ test('a workload includes only the servers that can run it', () => {
 });
 
 test('options that contradict each other are refused', () => {
-  assert.throws(() => rowsOf('--aims all --nodes 5'), /leave out --nodes/);
-  assert.throws(() => rowsOf('--connections 9 --per-node 3'), /not both/);
+  assert.throws(() => rowsOf('--aims all --nodes 5'), /--aims.* cannot be used with option '--nodes/);
+  assert.throws(() => rowsOf('--connections 9 --per-node 3'), /--per-node.* cannot be used with option '--connections/);
+});
+
+test('an explicit flag overrides --quick, which overrides the defaults of --aims', () => {
+  const { rounds, seconds, warmSeconds, commit } = optionsOf('--quick --aims all --rounds 4');
+  assert.deepEqual([rounds, seconds, warmSeconds, commit], [4, 1.5, 2, '1dd33f72']);
 });

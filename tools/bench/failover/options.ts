@@ -1,41 +1,20 @@
-/** The options of `npm run bench -- failover`, and their help. */
-import { join, resolve } from 'node:path';
-import { parseArgs } from 'node:util';
-import { root } from '../../root.ts';
-import { parseInteger } from '../arguments.ts';
+/** The command line of `npm run bench -- failover`. */
+import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
+import { integer } from '../../flag-parsers.ts';
+import { outputFlags } from '../shared-flags.ts';
 
-export interface FailoverBenchOptions {
-  readonly kills: number;
-  readonly clients: number;
-  readonly jsonFile: string;
-  readonly dataFolder: string;
-}
+export const FAILOVER_COMMAND = defineCommand({
+  name: 'failover',
+  summary: 'how long clients wait when the leader of their keys is killed',
+  description:
+    'Each client increments its own key on a ring of three, one INCR at a time. The node that leads most of the ' +
+    'keys is killed (SIGKILL) while the clients use the other two, and is restarted. Reports the longest wait for ' +
+    'a reply. At the end, each counter must equal the number of acknowledged increments.',
+  flags: {
+    kills: flag('--kills <n>', 'number of kills', integer(1, 10_000), '50'),
+    clients: flag('--clients <n>', 'number of clients', integer(1, 1000), '12'),
+    ...outputFlags('failover'),
+  },
+});
 
-export const failoverHelp = `npm run bench -- failover [options]
-
-Three nodes. Clients count, each its own key, one INCR after the other. The node that leads most of their keys is killed
-(SIGKILL) while they ask the other two, and is started again. How long did a client wait for one reply, at most?
-In the end each counter has to be what was acknowledged.
-
-  --kills N     how often (50)
-  --clients N   so many counters (12)
-  --json FILE   where the numbers go (build/bench/failover.json)
-  --dir FOLDER  where the nodes keep their data, on a real disk (build/bench)
-  --help        this
-`;
-
-/** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
-export function parseFailoverOptions(args: readonly string[]): FailoverBenchOptions | undefined {
-  const text = { type: 'string' } as const;
-  const { values } = parseArgs({
-    args: [...args],
-    options: { kills: text, clients: text, json: text, dir: text, help: { type: 'boolean', default: false } },
-  });
-  if (values.help) return undefined;
-  return {
-    kills: parseInteger('--kills', values.kills ?? '50', 1, 10_000),
-    clients: parseInteger('--clients', values.clients ?? '12', 1, 1000),
-    jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'failover.json')),
-    dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
-  };
-}
+export type FailoverBenchOptions = OptionsOf<typeof FAILOVER_COMMAND>;

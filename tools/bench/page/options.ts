@@ -1,33 +1,20 @@
-/** The options of `npm run bench -- page`, and their help. */
-import { parseArgs } from 'node:util';
-import { parseInteger } from '../arguments.ts';
-import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
+/** The command line of `npm run bench -- page`. */
+import { defineCommand, flag, type OptionsOf } from '../../command-line.ts';
+import { integer, listOf } from '../../flag-parsers.ts';
+import { outputFlags, roundsFlag, secondsFlag } from '../shared-flags.ts';
 
-export interface PageBenchOptions extends RunOptions {
-  readonly rates: readonly number[];
-}
+export const PAGE_COMMAND = defineCommand({
+  name: 'page',
+  summary: 'the CPU time that an open live page costs',
+  description:
+    'Measures the CPU time of a ring of three nodes with 0, 1 and 10 live pages open on the first node, after two ' +
+    "rounds of warm-up. Each page is simulated by a reader of the browser's feed.",
+  flags: {
+    rates: flag('--rates <list>', 'commands per second that the ring serves', listOf(integer(0, 100_000)), '0,1000'),
+    rounds: roundsFlag(10),
+    seconds: secondsFlag(5),
+    ...outputFlags('page'),
+  },
+});
 
-export const pageHelp = `npm run bench -- page [options]
-
-Measures the processor time of a ring of three nodes with 0, 1 and 10 live pages open on the first node.
-A page is a reader of the feed that the browser reads.
-
-  --rates LIST      the commands a second that the ring serves meanwhile (0,1000)
-  --rounds N        how often each case is measured, after two rounds of warm-up (10)
-  --seconds N       the length of one measurement (5)
-  --json FILE       where the numbers go (build/bench/page.json)
-  --dir FOLDER      where the data goes, on a real disk (build/bench)
-  --help            this
-`;
-
-/** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
-export function parsePageOptions(args: readonly string[]): PageBenchOptions | undefined {
-  const { json, dir, help, rounds, seconds } = runArguments;
-  const { values } = parseArgs({
-    args: [...args],
-    options: { json, dir, help, rounds, seconds, rates: STRING_OPTION },
-  });
-  if (values.help) return undefined;
-  const rates = (values.rates ?? '0,1000').split(',').map((rate) => parseInteger('--rates', rate, 0, 100_000));
-  return { ...runOptions('page', values, { rounds: 10, seconds: 5 }), rates };
-}
+export type PageBenchOptions = OptionsOf<typeof PAGE_COMMAND>;

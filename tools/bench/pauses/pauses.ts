@@ -88,7 +88,7 @@ async function runMixedLoad(
 }
 
 /**
- * Samples the nodes' main threads with `runPerf`, and returns the samples as text. They are decoded only after the load
+ * Samples the nodes' main threads with `perf`, and returns the samples as text. They are decoded only after the load
  * has ended, so that decoding does not compete with it for CPU.
  */
 async function sampled(pids: readonly number[], seconds: number, file: string): Promise<string> {

@@ -1,46 +1,25 @@
-/** The options of `npm run bench -- script`, and their help. */
-import { parseArgs } from 'node:util';
-import { parseList, parseInteger } from '../arguments.ts';
-import { redisArguments, redisHelp, type RedisPrograms, redisPrograms } from '../redis-programs.ts';
-import { runArguments, type RunOptions, runOptions, STRING_OPTION } from '../run-options.ts';
+/** The command line of `npm run bench -- script`. */
+import { defineCommand, type OptionsOf } from '../../command-line.ts';
+import { redisPrograms } from '../redis-programs.ts';
+import { outputFlags, pipelinesFlag, quickFlag, REDIS_FLAGS, roundsFlag, secondsFlag } from '../shared-flags.ts';
 
-export interface ScriptBenchOptions extends RunOptions {
-  readonly pipelines: readonly number[];
-  readonly warmSeconds: number;
-  readonly programs: RedisPrograms;
-}
+export const SCRIPT_COMMAND = defineCommand({
+  name: 'script',
+  summary: "a rate limiter's Lua script on one node and on a ring, compared with Redis",
+  description:
+    "Runs a rate limiter's script, with the commands that rate-limiter-flexible uses: EVALSHA on 100000 random " +
+    'keys, from 50 connections. A standalone node is compared with redis-server at appendfsync always. A ring of ' +
+    'three, whose clients send each key to its leader, is compared with redis-server with two replicas and one ' +
+    'WAIT 1 after each pipeline.',
+  flags: {
+    pipelines: pipelinesFlag('1,16'),
+    rounds: roundsFlag(5),
+    seconds: secondsFlag(2.5),
+    quick: quickFlag({ rounds: 1, seconds: 0.3 }),
+    ...REDIS_FLAGS,
+    ...outputFlags('script'),
+  },
+  derive: (values) => ({ programs: redisPrograms(values), warmSeconds: values.quick ? 0.3 : 20 }),
+});
 
-const full = { rounds: 5, seconds: 2.5, warmSeconds: 20 };
-const quick = { rounds: 1, seconds: 0.3, warmSeconds: 0.3 };
-
-export const scriptHelp = `npm run bench -- script [options]
-
-A rate limiter's script, with the commands of rate-limiter-flexible's: EVALSHA on 100000 random keys, from 50
-connections. A standalone node is compared with redis-server at appendfsync always. A ring of three, whose clients send
-each key to its leader, is compared with redis-server with two replicas and one WAIT 1 after each pipeline.
-
-  --pipelines LIST  commands sent before waiting for their replies (1,16)
-  --rounds N        rounds (${full.rounds})
-  --seconds S       length of one measurement (${full.seconds})
-  --quick           one round of ${quick.seconds} s: to see that it runs, not to quote
-${redisHelp}
-  --json FILE       where the numbers go (build/bench/script.json)
-  --dir FOLDER      where the servers keep their data, on a real disk (build/bench)
-  --help            this
-`;
-
-/** Returns undefined for `--help`. Throws a user-facing error for invalid arguments. */
-export function parseScriptOptions(args: readonly string[]): ScriptBenchOptions | undefined {
-  const { values } = parseArgs({
-    args: [...args],
-    options: { ...runArguments, ...redisArguments, pipelines: STRING_OPTION },
-  });
-  if (values.help) return undefined;
-  const base = values.quick ? quick : full;
-  return {
-    ...runOptions('script', values, base),
-    warmSeconds: base.warmSeconds,
-    pipelines: parseList(values.pipelines ?? '1,16').map((depth) => parseInteger('--pipelines', depth, 1, 1000)),
-    programs: redisPrograms(values),
-  };
-}
+export type ScriptBenchOptions = OptionsOf<typeof SCRIPT_COMMAND>;

@@ -3,8 +3,7 @@
  * and keeps serving another client. The tests run on a standalone node, and on a ring member that fetches the values
  * from its peers. On the ring, `MGET` has a looser bound.
  *
- * These tests do not check the other client's latency, only that the node does not hang. `npm run bench -- abuse`
- * measures the latency.
+ * These tests do not check the other client's latency, only that the node does not hang.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';

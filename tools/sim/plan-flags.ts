@@ -1,0 +1,32 @@
+/** The flags with which `npm run sim` and `npm run sim:soak` shape the plan of each seed. */
+import { type generatePlan, seedChangesSharding, TRAFFIC_PATTERNS } from '@torc/sim/cluster/plan-generator';
+import { booleanFlag, optionalFlag, type Values } from '../command-line.ts';
+import { integer, oneOf } from '../flag-parsers.ts';
+
+export const PLAN_FLAGS = {
+  faults: optionalFlag(
+    '--faults <n>',
+    'faults per run (default: 14, plus one per simulated minute or trickle round)',
+    integer(0),
+  ),
+  changes: optionalFlag('--changes <n>', 'membership changes per run (default: up to 0.4 per fault)', integer(0)),
+  layouts: booleanFlag('--layouts', 'keep changing the layout of database 0 in every run (default: in one of four)'),
+  pace: optionalFlag(
+    '--pace <name>',
+    'dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours',
+    oneOf(TRAFFIC_PATTERNS),
+  ),
+};
+
+export function planOptions(
+  seed: number,
+  { faults, changes, layouts, pace }: Values<typeof PLAN_FLAGS>,
+): Parameters<typeof generatePlan>[0] {
+  return {
+    seed,
+    changesLayout: layouts || seedChangesSharding(seed),
+    ...(faults === undefined ? {} : { faults }),
+    ...(changes === undefined ? {} : { changes }),
+    ...(pace === undefined ? {} : { pace }),
+  };
+}
