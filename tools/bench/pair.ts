@@ -8,6 +8,7 @@ import { respConnectionOpener } from './cluster/resp-connection.ts';
 import type { RedisPrograms } from './redis-programs.ts';
 import { startContender } from './resp/contenders.ts';
 import { mainFileOf, ringNodeCommands } from './ring.ts';
+import { totalCpuMs } from './server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from './statistics.ts';
 
 export type TorcAndRedis<T = Cluster> = Readonly<Record<'torc' | 'redis', T>>;
@@ -49,10 +50,9 @@ export async function measureWithCpuTime(
   cluster: Cluster,
   load: () => Promise<{ readonly operations: number; readonly opsPerSec: number }>,
 ): Promise<Measurement> {
-  const cpuMs = (): number => cluster.servers.reduce((sum, server) => sum + server.cpuMs(), 0);
-  const beganCpuMs = cpuMs();
+  const beganCpuMs = totalCpuMs(cluster.servers);
   const { operations, opsPerSec } = await load();
-  return { opsPerSec, cpuUs: ((cpuMs() - beganCpuMs) * 1000) / operations };
+  return { opsPerSec, cpuUs: ((totalCpuMs(cluster.servers) - beganCpuMs) * 1000) / operations };
 }
 
 export async function runAlternatingRounds(

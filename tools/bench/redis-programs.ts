@@ -41,6 +41,13 @@ export function findServer(programs: RedisPrograms, product: RedisProduct): Serv
   return { missing: `${product}-server is not installed: ${installCommand(product)}` };
 }
 
+/** Returns the name and version of redis-server, or throws if it is not installed. */
+export function requireRedis(programs: RedisPrograms): string {
+  const redis = findServer(programs, 'redis');
+  if ('missing' in redis) throw new Error(redis.missing);
+  return redis.software;
+}
+
 export function installCommand(product: RedisProduct): string {
   return `micromamba create -y -p ./build/bench/${product} -c conda-forge ${PACKAGES[product]}`;
 }

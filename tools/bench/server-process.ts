@@ -113,3 +113,7 @@ export async function freePort(): Promise<number> {
 export function freePorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, freePort));
 }
+
+export function totalCpuMs(servers: readonly ServerProcess[]): number {
+  return servers.reduce((sum, server) => sum + server.cpuMs(), 0);
+}

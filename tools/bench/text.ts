@@ -51,6 +51,19 @@ export function renderTable(heading: readonly string[], rows: readonly (readonly
   return [heading, ...rows].map((cells) => line(cells)).join('');
 }
 
+/** Formats Torc's ratio to each of the other contenders. */
+export function ratioTable<Name extends string, Row extends { readonly torcOver: Partial<Record<Name, MinMedianMax>> }>(
+  rows: readonly Row[],
+  others: readonly Name[],
+  rowName: (row: Row) => string,
+): string {
+  const table = renderTable(
+    ['row', ...others.map((name) => `torc / ${name}`)],
+    rows.map((row) => [rowName(row), ...others.map((name) => minMedianMaxText(row.torcOver[name], ratioText))]),
+  );
+  return `\nRatios, one a round: median (least - most)\n${table}`;
+}
+
 export function targetTable(verdicts: readonly TargetOutcome[]): string {
   return renderTable(
     ['', 'row', 'ratio', 'aim', 'median'],

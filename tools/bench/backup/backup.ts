@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import type { ServerProcess } from '../server-process.ts';
+import { type ServerProcess, totalCpuMs } from '../server-process.ts';
 import { minMedianMaxOf } from '../statistics.ts';
 import { machineText, mebibytesText, ratioText, renderTable } from '../text.ts';
 import { keyCountOf, startLoadedNodes, TORC_NODE_ARGS, writeKeys } from './loaded-nodes.ts';
@@ -80,12 +80,11 @@ async function copy(dataFolder: string, target: string): Promise<number> {
 }
 
 async function backUp(servers: readonly ServerProcess[], target: string): Promise<Measured> {
-  const cpuMs = (): number => servers.reduce((sum, server) => sum + server.cpuMs(), 0);
   const args = [...TORC_NODE_ARGS, 'backup', 'create', target, '--port', String(servers[0]?.port), '--json'];
-  const cpuMsBefore = cpuMs();
+  const cpuMsBefore = totalCpuMs(servers);
   const [seconds, { stdout }] = await timed(() => run(process.execPath, args));
   const { transferredBytes, addedBytes } = JSON.parse(stdout) as Measured;
-  return { seconds, cpuSeconds: (cpuMs() - cpuMsBefore) / 1000, transferredBytes, addedBytes };
+  return { seconds, cpuSeconds: (totalCpuMs(servers) - cpuMsBefore) / 1000, transferredBytes, addedBytes };
 }
 
 async function timed<T>(work: () => Promise<T>): Promise<[seconds: number, result: T]> {

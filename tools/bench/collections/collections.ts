@@ -12,7 +12,7 @@ import {
   summaryOf,
 } from '../pair.ts';
 import { runRedisBenchmark } from '../redis-benchmark.ts';
-import { findServer } from '../redis-programs.ts';
+import { requireRedis } from '../redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import type { CollectionsBenchOptions } from './options.ts';
 import { type CollectionWorkload, WORKLOADS } from './workloads.ts';
@@ -21,11 +21,10 @@ const CONNECTIONS = 50;
 const WARM_PIPELINE = 32;
 
 export async function benchCollections(options: CollectionsBenchOptions): Promise<void> {
-  const redis = findServer(options.programs, 'redis');
-  if ('missing' in redis) throw new Error(redis.missing);
+  const redis = requireRedis(options.programs);
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
-  console.log(`Collections on a standalone node, beside ${redis.software}`);
+  console.log(`Collections on a standalone node, beside ${redis}`);
   for (const name of options.rows) {
     // Each row gets new servers, so that it does not pay for the compaction of another row's data.
     mkdirSync(join(dataRoot, name));
@@ -41,7 +40,7 @@ export async function benchCollections(options: CollectionsBenchOptions): Promis
     }
     await stopPair(pair);
   }
-  writeResult(options.jsonFile, { bench: 'collections', redis: redis.software, connections: CONNECTIONS, rows });
+  writeResult(options.jsonFile, { bench: 'collections', redis, connections: CONNECTIONS, rows });
 }
 
 class RowLoad {

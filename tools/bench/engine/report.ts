@@ -1,6 +1,6 @@
 /** Formats the report of the engine benchmark. */
 import type { Machine } from '../machine.ts';
-import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
+import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable, ratioTable } from '../text.ts';
 import type { BenchPlan } from './rounds.ts';
 import type { StoreName } from './stores/names.ts';
 import type { EngineTargetResult, WorkloadSummary } from './summary.ts';
@@ -30,13 +30,7 @@ export function engineReport(
     grid((row, name) => row.ways[name] ?? '-'),
   ];
   if (others.length > 0) {
-    parts.push(
-      '\nRatios, one a round: median (least - most)\n',
-      renderTable(
-        ['row', ...others.map((name) => `torc / ${name}`)],
-        rows.map((row) => [rowName(row), ...others.map((name) => minMedianMaxText(row.torcOver[name], ratioText))]),
-      ),
-    );
+    parts.push(ratioTable(rows, others, rowName));
   }
   if (rows.some(({ stallMs }) => Object.keys(stallMs).length > 0)) {
     parts.push(

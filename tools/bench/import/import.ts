@@ -14,6 +14,7 @@ import { mainFileOf, profileFlags, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { ratioMinMedianMax } from '../statistics.ts';
 import { mebibytesText, ratioText, minMedianMaxText } from '../text.ts';
+import { totalCpuMs } from '../server-process.ts';
 import type { ImportBenchOptions } from './options.ts';
 
 const KEY_BYTES = 16;
@@ -133,14 +134,16 @@ async function timed(
   args: readonly string[],
   input: number | 'ignore',
 ): Promise<{ readonly load: Load; readonly output: string }> {
-  const cpuMs = (): number => servers.reduce((sum, server) => sum + server.cpuMs(), 0);
-  const [beganCpuMs, beganMs] = [cpuMs(), performance.now()];
+  const [beganCpuMs, beganMs] = [totalCpuMs(servers), performance.now()];
   const child = spawn(file, args, { stdio: [input, 'pipe', 'inherit'] });
   let output = '';
   child.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()));
   await once(child, 'close');
   if (child.exitCode !== 0) throw new Error(`${file} failed:\n${output}`);
-  const load = { seconds: (performance.now() - beganMs) / 1000, serverCpuSeconds: (cpuMs() - beganCpuMs) / 1000 };
+  const load = {
+    seconds: (performance.now() - beganMs) / 1000,
+    serverCpuSeconds: (totalCpuMs(servers) - beganCpuMs) / 1000,
+  };
   return { load, output };
 }
 

@@ -9,6 +9,7 @@ import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { machineText, rateText, renderTable } from '../text.ts';
 import { OpenLoopLoad } from './open-loop.ts';
 import type { OverloadOptions } from './options.ts';
+import { totalCpuMs } from '../server-process.ts';
 import { type Summary, secondsToRecover, summaryOf } from './summary.ts';
 
 const KEYS = 100_000;
@@ -51,7 +52,7 @@ export async function benchOverload(options: OverloadOptions): Promise<void> {
   const peak = options.peak ?? peakOf(search);
 
   process.stderr.write(`offering ${options.times} times ${rateText(peak)} for ${options.seconds} s\n`);
-  const nodesCpuMs = (): number => ring.servers.reduce((sum, server) => sum + server.cpuMs(), 0);
+  const nodesCpuMs = (): number => totalCpuMs(ring.servers);
   const [cpuBefore, nodesBeforeMs] = [process.cpuUsage(), nodesCpuMs()];
   const during = await load.offer(Math.round(options.times * peak), options.seconds);
   const { user, system } = process.cpuUsage(cpuBefore);

@@ -1,9 +1,9 @@
 /** `npm run bench -- pubsub`: the rate at which messages reach many subscribers, beside Redis. */
-import { findServer } from '../redis-programs.ts';
+import { requireRedis } from '../redis-programs.ts';
 import { startContender } from '../resp/contenders.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { type ServerProcess, startServer } from '../server-process.ts';
+import { type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
 import { FanOutLoad } from './fan-out.ts';
 import type { PubSubBenchOptions } from './options.ts';
@@ -26,11 +26,10 @@ interface Measurement {
 
 export async function benchPubSub(options: PubSubBenchOptions): Promise<void> {
   const { pipelines, messageBytes, subscribers } = options;
-  const redis = findServer(options.programs, 'redis');
-  if ('missing' in redis) throw new Error(redis.missing);
+  const redis = requireRedis(options.programs);
   const contenders = await startAll(options);
   const measurements: Measurement[] = [];
-  console.log(`Deliveries of ${messageBytes} bytes to ${subscribers} subscribers, beside ${redis.software}`);
+  console.log(`Deliveries of ${messageBytes} bytes to ${subscribers} subscribers, beside ${redis}`);
   for (const { load } of contenders) await load.run(16, messageBytes, WARM_SECONDS);
   for (const pipeline of pipelines) {
     for (let round = 0; round < options.rounds; round += 1) {
@@ -40,7 +39,7 @@ export async function benchPubSub(options: PubSubBenchOptions): Promise<void> {
     const here = measurements.filter((one) => one.pipeline === pipeline);
     for (const { name } of contenders) console.log(`pipeline ${pipeline}, ${name}: ${summary(here, name)}`);
   }
-  writeResult(options.jsonFile, { bench: 'pubsub', redis: redis.software, subscribers, messageBytes, measurements });
+  writeResult(options.jsonFile, { bench: 'pubsub', redis, subscribers, messageBytes, measurements });
   for (const { load } of contenders) load[Symbol.dispose]();
   await Promise.all(contenders.flatMap(({ servers }) => servers.map((server) => server.stop())));
 }
@@ -66,11 +65,10 @@ async function measure(
   pipeline: number,
   { messageBytes, seconds }: PubSubBenchOptions,
 ): Promise<Measurement> {
-  const cpuMs = (): number => servers.reduce((sum, server) => sum + server.cpuMs(), 0);
-  const [beganMs, beganCpuMs] = [performance.now(), cpuMs()];
+  const [beganMs, beganCpuMs] = [performance.now(), totalCpuMs(servers)];
   const deliveries = await load.run(pipeline, messageBytes, seconds);
   const perSecond = (deliveries * 1000) / (performance.now() - beganMs);
-  return { name, pipeline, perSecond, cpuNs: ((cpuMs() - beganCpuMs) * 1e6) / deliveries };
+  return { name, pipeline, perSecond, cpuNs: ((totalCpuMs(servers) - beganCpuMs) * 1e6) / deliveries };
 }
 
 function summary(measurements: readonly Measurement[], name: string): string {

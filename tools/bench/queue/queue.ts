@@ -12,7 +12,7 @@ import {
   stopPair,
   summaryOf,
 } from '../pair.ts';
-import { findServer } from '../redis-programs.ts';
+import { requireRedis } from '../redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { BULLMQ, installBullMq, runJobs } from './job-load.ts';
 import type { QueueBenchOptions } from './options.ts';
@@ -20,12 +20,11 @@ import type { QueueBenchOptions } from './options.ts';
 const AIM = 0.8;
 
 export async function benchQueue(options: QueueBenchOptions): Promise<void> {
-  const redis = findServer(options.programs, 'redis');
-  if ('missing' in redis) throw new Error(redis.missing);
+  const redis = requireRedis(options.programs);
   const bullMq = installBullMq();
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
-  console.log(`Jobs of ${BULLMQ}, beside ${redis.software}`);
+  console.log(`Jobs of ${BULLMQ}, beside ${redis}`);
   for (const name of options.rows) {
     const folder = join(dataRoot, name);
     mkdirSync(folder);
@@ -44,7 +43,7 @@ export async function benchQueue(options: QueueBenchOptions): Promise<void> {
     rows.push({ setup: name, ...measured });
     await stopPair(pair);
   }
-  writeResult(options.jsonFile, { bench: 'queue', redis: redis.software, library: BULLMQ, rows });
+  writeResult(options.jsonFile, { bench: 'queue', redis, library: BULLMQ, rows });
 }
 
 interface RingStatus {

@@ -10,7 +10,7 @@ import { fillRing } from '../grow/clients.ts';
 import { describeMachine } from '../machine.ts';
 import { NODE_NAMES, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { type Program, type ServerProcess, startServer } from '../server-process.ts';
+import { type Program, type ServerProcess, startServer, totalCpuMs } from '../server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from '../statistics.ts';
 import { machineText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
 import { type KeySetOptions, readEveryPartition, writeOnePercent, writeUntilKilled } from './clients.ts';
@@ -140,7 +140,7 @@ async function crash(ring: Ring): Promise<Crash> {
   const readyMs = performance.now() - beganMs;
   await readEveryPartition(ring.ports[0] as number, ring.keys);
   const servedMs = performance.now() - beganMs;
-  const cpuMs = ring.servers.reduce((sum, server) => sum + server.cpuMs(), 0);
+  const cpuMs = totalCpuMs(ring.servers);
   await ring.converge();
   const readBytes = readBytesOf(ring.servers);
   await ring.stop();

@@ -2,7 +2,7 @@
 import type { ContenderName } from './contenders.ts';
 import type { Machine } from '../machine.ts';
 import { comparedServers, type TargetResult, type WorkloadSummary } from './summary.ts';
-import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable } from '../text.ts';
+import { targetTable, machineText, rateText, ratioText, minMedianMaxText, renderTable, ratioTable } from '../text.ts';
 
 export interface ReportHeader {
   readonly connections: number;
@@ -45,13 +45,7 @@ export function respReport(
     ),
   );
   if (compared.length > 0) {
-    parts.push(
-      '\nRatios, one a round: median (least - most)\n',
-      renderTable(
-        ['row', ...compared.map((name) => `torc / ${name}`)],
-        rows.map((row) => [rowName(row), ...compared.map((name) => minMedianMaxText(row.torcOver[name], ratioText))]),
-      ),
-    );
+    parts.push(ratioTable(rows, compared, rowName));
   }
   if (verdicts.length > 0) parts.push('\nAims\n', targetTable(verdicts));
   const software = [`${machine.runtime} for Torc and the floor`, ...heading.software].join(', ');

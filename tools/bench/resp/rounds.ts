@@ -73,13 +73,7 @@ async function warmUp(plan: BenchPlan, one: Running, rows: readonly Workload[]):
   await preloadKeys(one.server.port, plan.keys, rows[0]?.valueBytes ?? 0);
   for (const row of rows) {
     const requests = row.pipeline === 1 ? warmUpRequests[1] : warmUpRequests.more;
-    const first = await runLoad(plan.programs.benchmark, one.server, {
-      ...row,
-      connections: plan.connections,
-      keys: plan.keys,
-      requests,
-    });
-    one.lastRate.set(row, first.opsPerSec);
+    await sendRequests(plan, one, row, requests);
     await measureOne({ ...plan, seconds: Math.min(plan.seconds, 1) }, one, row);
   }
 }
@@ -116,10 +110,13 @@ function ordered(running: readonly Running[], command: Workload['command'], roun
   return round % 2 === 0 ? order : order.toReversed();
 }
 
-async function measureOne(plan: BenchPlan, one: Running, row: Workload): Promise<Measurement> {
+function measureOne(plan: BenchPlan, one: Running, row: Workload): Promise<Measurement> {
   const pipelines = plan.connections * row.pipeline;
   const wanted = (one.lastRate.get(row) ?? 0) * plan.seconds;
-  const requests = Math.max(4, Math.ceil(wanted / pipelines)) * pipelines;
+  return sendRequests(plan, one, row, Math.max(4, Math.ceil(wanted / pipelines)) * pipelines);
+}
+
+async function sendRequests(plan: BenchPlan, one: Running, row: Workload, requests: number): Promise<Measurement> {
   const measured = await runLoad(plan.programs.benchmark, one.server, {
     ...row,
     connections: plan.connections,

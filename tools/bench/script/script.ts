@@ -14,7 +14,7 @@ import {
   stopPair,
   summaryOf,
 } from '../pair.ts';
-import { findServer } from '../redis-programs.ts';
+import { requireRedis } from '../redis-programs.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { rateLimiterConnectionOpener } from './rate-limiter-connection.ts';
 import type { ScriptBenchOptions } from './options.ts';
@@ -28,11 +28,10 @@ const SETUPS = [
 ] as const;
 
 export async function benchScript(options: ScriptBenchOptions): Promise<void> {
-  const redis = findServer(options.programs, 'redis');
-  if ('missing' in redis) throw new Error(redis.missing);
+  const redis = requireRedis(options.programs);
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
-  console.log(`A rate limiter's script, beside ${redis.software}`);
+  console.log(`A rate limiter's script, beside ${redis}`);
   for (const { name, aim, start } of SETUPS) {
     mkdirSync(join(dataRoot, name));
     const started = await start(join(dataRoot, name), options.programs);
@@ -52,7 +51,7 @@ export async function benchScript(options: ScriptBenchOptions): Promise<void> {
     }
     await stopPair(pair);
   }
-  writeResult(options.jsonFile, { bench: 'script', redis: redis.software, ...SIZE, rows });
+  writeResult(options.jsonFile, { bench: 'script', redis, ...SIZE, rows });
 }
 
 async function measure(cluster: Cluster, pipeline: number, seconds: number): Promise<Measurement> {
