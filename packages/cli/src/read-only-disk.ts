@@ -8,7 +8,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { checkPath } from '@torc/base/ports/disk-path';
 import { asDiskError, FsFile } from '@torc/server/ports/disk-fs-file';
-import { WriteRefused } from '@torc/server/join/directory-check';
+import { WriteRefused } from '@torc/server/directory/directory-check';
 
 export class ReadOnlyDisk implements Disk {
   readonly #root: string;

@@ -3,7 +3,7 @@
  */
 import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
 import type { RingStatus } from '@torc/node/admin/ring-status';
-import type { MemberAddress } from './join/peer-list.ts';
+import type { MemberAddress } from './settings/peer-list.ts';
 import type { CertificateDaysLeft } from './tls/expiry.ts';
 
 export type { ChangeStatus, RefusedChange };

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { childEnvironment } from '@torc/server/process/child-environment';
 import { stopNode } from '@torc/server/autoscale/process-provider';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
-import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { GC_FLAGS } from '@torc/server/process/relaunch';
 

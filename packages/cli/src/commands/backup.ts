@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
-import { parseDatabaseList } from '@torc/server/join/database-list';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';

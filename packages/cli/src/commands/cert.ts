@@ -3,7 +3,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import { NAME_PATTERN } from '@torc/server/join/peer-list';
+import { NAME_PATTERN } from '@torc/server/settings/peer-list';
 import { CredentialError, readCredentialFile } from '@torc/server/process/credential-files';
 import { errorCodeOf } from '@torc/server/process/error-code';
 import { PRIVATE_MODE } from '@torc/server/process/file-access';

@@ -3,8 +3,8 @@
  * the replicas have moved.
  */
 import { Command, InvalidArgumentError } from 'commander';
-import { addressText, parseAddress } from '@torc/server/join/node-address';
-import { PeerListError } from '@torc/server/join/peer-list';
+import { addressText, parseAddress } from '@torc/server/settings/node-address';
+import { PeerListError } from '@torc/server/settings/peer-list';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
 import { type ChangeFlags, runChange } from '../membership-changes/run-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DatabaseStatus, Layout } from '@torc/server/status';
 import { closedDatabaseProblems } from '@torc/server/health/database-text';
-import { parseDatabaseList } from '@torc/server/join/database-list';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { askOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
 import { checkSafeToShard, shardingWarnings, shardingVerdictCell } from '../membership-changes/sharding-warnings.ts';
 import { waitForLayoutChanges, layoutChangeLines } from '../membership-changes/wait-for-layouts.ts';

@@ -5,7 +5,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import { Command, Option } from 'commander';

@@ -1,6 +1,6 @@
 /** `torc export`: writes the keys of a node or ring to an RDB file, or as JSON Lines. */
 import process from 'node:process';
-import { parseDatabaseList } from '@torc/server/join/database-list';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';

@@ -3,7 +3,7 @@ import process from 'node:process';
 import type { DamageError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { describeHolder, type LockHolder } from '@torc/server/directory/lock-holder';
-import { damagedMemberFiles, memberFileRemedy } from '@torc/server/join/member-files';
+import { damagedMemberFiles, memberFileRemedy } from '@torc/server/directory/member-files';
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';

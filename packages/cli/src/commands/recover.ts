@@ -12,7 +12,7 @@ import {
   findStuckPartitions,
   type SendCommand,
   type StuckPartition,
-} from '@torc/server/join/recover';
+} from '@torc/server/recovery/recover';
 import { askNode, askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';

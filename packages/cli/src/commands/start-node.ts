@@ -4,7 +4,7 @@ import { raiseInliningLimits } from '@torc/server/process/inlining-limits';
 import { endpointText } from '@torc/server/net/endpoint';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
-import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list';
+import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/settings/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/directory-lock-guard';

@@ -11,7 +11,7 @@ import { GC_FLAGS } from '@torc/server/process/relaunch';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
-import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { MembershipError, requireNotRemoved } from '@torc/server/join/peer-network';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';

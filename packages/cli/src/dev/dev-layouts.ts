@@ -1,8 +1,8 @@
 /** Chooses the layout flags with which `torc dev` starts its nodes. */
 import { existsSync } from 'node:fs';
-import { databaseListText } from '@torc/server/join/database-list';
+import { databaseListText } from '@torc/server/settings/database-list';
 import { LEGACY_LAYOUTS } from '@torc/server/join/layout-candidates';
-import { expectedMembership, parsePeerList } from '@torc/server/join/peer-list';
+import { expectedMembership, parsePeerList } from '@torc/server/settings/peer-list';
 import { readClusterId } from '@torc/server/join/peer-network';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 

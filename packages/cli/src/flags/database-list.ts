@@ -1,6 +1,6 @@
 /** Validates a command-line argument that lists databases, such as `1-15`. */
-import { databaseListText, parseDatabaseList } from '@torc/server/join/database-list';
-import { PeerListError } from '@torc/server/join/peer-list';
+import { databaseListText, parseDatabaseList } from '@torc/server/settings/database-list';
+import { PeerListError } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
 
 /** Returns the list in its canonical form. */

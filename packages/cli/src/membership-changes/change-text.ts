@@ -1,5 +1,5 @@
 /** Formats membership changes: a progress line, the table of `torc moves`, and the log of one change. */
-import { membershipChangeText } from '@torc/server/join/change-text';
+import { membershipChangeText } from '@torc/server/health/change-text';
 import type { ChangeStatus } from '@torc/server/status';
 import { durationText } from '@torc/base/quantity-text';
 import { progressBar } from '../convergence/progress.ts';

@@ -1,7 +1,7 @@
 /** Resolves a member given on the command line, either by name or by the address that was passed to `torc add`. */
 import { lookup } from 'node:dns/promises';
-import { parseAddress } from '@torc/server/join/node-address';
-import { PeerListError } from '@torc/server/join/peer-list';
+import { parseAddress } from '@torc/server/settings/node-address';
+import { PeerListError } from '@torc/server/settings/peer-list';
 import { type NodeEndpoint, askStatus } from '../ask-node.ts';
 
 export const MEMBER_ARGUMENT_HELP = 'name or host:port of the member, as shown by torc status';

@@ -1,6 +1,6 @@
 /** The part of `torc db` that reports how sharding would affect the programs that use a database. */
 import process from 'node:process';
-import { parseDatabaseList } from '@torc/server/join/database-list';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { type DatabaseStatus, type RefusedChange, usageWarnings } from '@torc/server/status';
 import type { NodeEndpoint } from '../ask-node.ts';
 import { askOrRefusal } from './ask-changes.ts';

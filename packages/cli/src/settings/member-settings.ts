@@ -1,8 +1,8 @@
 /** The settings of `torc start` for ring membership and peer authentication. */
-import { parseBucketList } from '@torc/server/join/bucket-list';
-import { parseDatabaseList } from '@torc/server/join/database-list';
-import { parseAddress } from '@torc/server/join/node-address';
-import { DEFAULT_PARTITION_COUNT, MAX_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
+import { parseBucketList } from '@torc/server/settings/bucket-list';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
+import { parseAddress } from '@torc/server/settings/node-address';
+import { DEFAULT_PARTITION_COUNT, MAX_MEMBERS, parsePeerList, PeerListError } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
 import {
   choiceSetting,

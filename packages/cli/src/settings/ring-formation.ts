@@ -1,8 +1,8 @@
 /** Validates the settings with which one node creates a ring and other nodes join it. */
 import type { FormClusterOptions } from '@torc/server/join/form-cluster';
-import { addressText } from '@torc/server/join/node-address';
-import type { LayoutPins } from '@torc/server/join/database-list';
-import type { ListedMember } from '@torc/server/join/peer-list';
+import { addressText } from '@torc/server/settings/node-address';
+import type { LayoutPins } from '@torc/server/settings/database-list';
+import type { ListedMember } from '@torc/server/settings/peer-list';
 import { SettingsError } from './settings-error.ts';
 
 /** Fields are present only if they were set explicitly. */

@@ -5,7 +5,7 @@
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import type { LayoutPins } from '@torc/server/join/database-list';
+import type { LayoutPins } from '@torc/server/settings/database-list';
 import type { PeerSettings } from '@torc/server/join/peer-network';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';

@@ -11,8 +11,8 @@ import { FileLimitError } from '@torc/server/process/descriptor-budget';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { HttpPortError } from '@torc/server/http/http-port-error';
 import { JoinRefusal } from '@torc/server/join/join-answer';
-import { memberFileRemedy } from '@torc/server/join/member-files';
-import { PeerListError } from '@torc/server/join/peer-list';
+import { memberFileRemedy } from '@torc/server/directory/member-files';
+import { PeerListError } from '@torc/server/settings/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peer-network';
 

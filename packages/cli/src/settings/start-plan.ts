@@ -1,9 +1,9 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
-import { firstLayouts, layoutPinConflict } from '@torc/server/join/database-list';
-import { readSoleFounder } from '@torc/server/join/members-file';
-import { hostToAdvertise, ownAddress } from '@torc/server/join/own-address';
-import { PeerListError } from '@torc/server/join/peer-list';
+import { firstLayouts, layoutPinConflict } from '@torc/server/settings/database-list';
+import { readSoleFounder } from '@torc/server/directory/members-file';
+import { hostToAdvertise, ownAddress } from '@torc/server/settings/own-address';
+import { PeerListError } from '@torc/server/settings/peer-list';
 import { resolveOwnAddress } from '@torc/server/join/peer-network';
 import { LogOutput } from '@torc/server/log/log-output';
 import { nodeLogger } from '@torc/server/log/logger';

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
-import { parseAdvertised } from '@torc/server/join/node-address';
+import { parseAdvertised } from '@torc/server/settings/node-address';
 import {
   DEFAULT_HINT_POLICY,
   DEFAULT_SPARE_AFTER_MS,

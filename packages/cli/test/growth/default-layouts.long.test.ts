@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { databaseListText } from '@torc/server/join/database-list';
+import { databaseListText } from '@torc/server/settings/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
-import { parseMember } from '@torc/server/join/peer-list';
+import { parseMember } from '@torc/server/settings/peer-list';
 import { encodeCandidate } from '@torc/server/join/peer-requests';
 import { NodeCredentials } from '@torc/server/node-credentials';
 import { PeerPort } from '@torc/server/ports/transport-tcp';

@@ -1,7 +1,7 @@
 /** Which settings of `torc start` create a ring, which join one, and which conflict. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parsePeerList } from '@torc/server/join/peer-list';
+import { parsePeerList } from '@torc/server/settings/peer-list';
 import { ringFormationOf } from '../../src/settings/ring-formation.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';

@@ -12,7 +12,7 @@ import {
   type NoMajorityPolicy,
 } from '@torc/node/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
-import type { ListedMember, MemberAddress } from '../join/peer-list.ts';
+import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
 
 /**
  * The ways in which a node can handle a command for a slot of which it has no replica. With `off`, it forwards the

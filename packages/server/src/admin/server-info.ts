@@ -7,7 +7,7 @@ import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { PartialCollections } from '../backup/partial-collections.ts';
 import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
 import type { MemberChanges } from '../join/member-changes.ts';
-import type { AdvertisedAddress } from '../join/node-address.ts';
+import type { AdvertisedAddress } from '../settings/node-address.ts';
 import type { LocalEndpoint } from '../net/socket-addresses.ts';
 import type { CertificateDaysLeft } from '../tls/expiry.ts';
 import type { ClientAccess } from './clients/client-access.ts';

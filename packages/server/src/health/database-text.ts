@@ -1,6 +1,6 @@
 /** Describes problems with the layout of databases, each with its remedy. */
 import { sizeText } from '@torc/base/quantity-text';
-import { databaseListText } from '../join/database-list.ts';
+import { databaseListText } from '../settings/database-list.ts';
 import { AskError } from '../net/ask-server.ts';
 import { type Status, UNSHARDED_CLASS } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';

@@ -15,8 +15,8 @@ import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestAddresses } from './member-requests.ts';
 import { MemberAddresses, type AddressChange } from './member-addresses.ts';
-import { addressText, parseAddress } from './node-address.ts';
-import { type ListedMember, type MemberAddress, MAX_MEMBERS, PeerListError } from './peer-list.ts';
+import { addressText, parseAddress } from '../settings/node-address.ts';
+import { type ListedMember, type MemberAddress, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
 import { type AddressReply, encodeAddressReply, type PeerRequest } from './peer-requests.ts';
 import { membersWithAddresses } from './topology-members.ts';
 

@@ -9,8 +9,8 @@
  *    a member. If the founder crashes before then, it can start over, because no other node has seen the list.
  */
 import { JoinRefusal, type JoinAnswer } from './join-answer.ts';
-import { addressText } from './node-address.ts';
-import { validateMemberList, memberText, type ListedMember, type MemberAddress } from './peer-list.ts';
+import { addressText } from '../settings/node-address.ts';
+import { validateMemberList, memberText, type ListedMember, type MemberAddress } from '../settings/peer-list.ts';
 
 /**
  * A node that is waiting to form the cluster is dropped from the list of arrived nodes this long after its last join

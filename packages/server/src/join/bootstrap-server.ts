@@ -10,7 +10,7 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
 import { SystemClock } from '../ports/clock-system.ts';
 import { encodeAnswer, JoinRefusal, type JoinAnswer, refusalReply } from './join-answer.ts';
-import { type ListedMember, parseMember } from './peer-list.ts';
+import { type ListedMember, parseMember } from '../settings/peer-list.ts';
 
 /** Maximum number of open connections. Further ones are closed immediately. */
 const MAX_CONNECTIONS = 256;

@@ -5,7 +5,7 @@
  */
 import { AskError } from '../net/ask-server.ts';
 import { ADDRESS_TAKEOVER_DELAY_MS } from './member-addresses.ts';
-import { addressText, parseAddress } from './node-address.ts';
+import { addressText, parseAddress } from '../settings/node-address.ts';
 import {
   validateMemberList,
   MAX_MEMBERS,
@@ -13,7 +13,7 @@ import {
   parseMember,
   PeerListError,
   type ListedMember,
-} from './peer-list.ts';
+} from '../settings/peer-list.ts';
 
 /** Incremented when the meaning of a reply changes. */
 const JOIN_VERSION = 1;

@@ -10,8 +10,8 @@
  */
 import { memberListAnswer, JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { REGISTRATION_TTL_MS } from './bootstrap-registry.ts';
-import { addressText } from './node-address.ts';
-import { MAX_MEMBERS, type ListedMember } from './peer-list.ts';
+import { addressText } from '../settings/node-address.ts';
+import { MAX_MEMBERS, type ListedMember } from '../settings/peer-list.ts';
 
 /** Maximum number of server addresses that a joining node remembers. It is twice the maximum cluster size. */
 const MAX_ENDPOINTS = 128;

@@ -10,8 +10,8 @@ import { sendJoinRequest } from './member-requests.ts';
 import type { JoinRequestHandler } from './bootstrap-server.ts';
 import { decodeAnswer, type JoinAnswer, JoinRefusal } from './join-answer.ts';
 import { JoinStateMachine } from './join-state-machine.ts';
-import { addressText, parseAddress } from './node-address.ts';
-import type { ListedMember, MemberAddress } from './peer-list.ts';
+import { addressText, parseAddress } from '../settings/node-address.ts';
+import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
 
 const RETRY_INTERVAL_MS = 250;
 

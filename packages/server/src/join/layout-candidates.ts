@@ -6,8 +6,8 @@
 import { type FirstLayouts, firstLayouts } from '@torc/node/membership/first-layouts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestAddresses } from './member-requests.ts';
-import { parseDatabaseList } from './database-list.ts';
-import { expectedMembership, type ListedMember, type RingSettings } from './peer-list.ts';
+import { parseDatabaseList } from '../settings/database-list.ts';
+import { expectedMembership, type ListedMember, type RingSettings } from '../settings/peer-list.ts';
 
 /** It is short, so that an unreachable member does not delay the start. */
 const TIMEOUT_MS = 1000;

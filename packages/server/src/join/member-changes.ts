@@ -7,8 +7,8 @@ import type { ChangePlan, ChangeRequest, ChangeStatus, RefusedChange } from '@to
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { queryCandidate } from './query-candidate.ts';
-import type { LayoutPins } from './database-list.ts';
-import type { MemberAddress } from './peer-list.ts';
+import type { LayoutPins } from '../settings/database-list.ts';
+import type { MemberAddress } from '../settings/peer-list.ts';
 import type { JoinCandidate, ReleaseFeatures } from './peer-requests.ts';
 
 export type ChangeCommand =

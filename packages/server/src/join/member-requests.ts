@@ -7,8 +7,8 @@ import { askServer, AskError } from '../net/ask-server.ts';
 import type { Endpoint } from '../net/endpoint.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, parsePeerPortRefusal } from './join-answer.ts';
-import { isPort } from './node-address.ts';
-import { type ListedMember, type MemberAddress, memberText } from './peer-list.ts';
+import { isPort } from '../settings/node-address.ts';
+import { type ListedMember, type MemberAddress, memberText } from '../settings/peer-list.ts';
 import { parseAddressReply, type AddressReply, addressReplyFromStatus, type PeerRequest } from './peer-requests.ts';
 
 export const REQUEST_TIMEOUT_MS = 3000;

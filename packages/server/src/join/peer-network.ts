@@ -14,15 +14,15 @@ import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
 import { joinReply } from './join-answer.ts';
-import { addressText } from './node-address.ts';
-import { type AddressOptions, ownAddress, type OwnAddress } from './own-address.ts';
+import { addressText } from '../settings/node-address.ts';
+import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
 import {
   type ListedMember,
   type MemberAddress,
   PeerListError,
   randomClusterId,
   type RingSettings,
-} from './peer-list.ts';
+} from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
 import { RingChanges } from './ring-changes.ts';
 import { RingSelector } from './ring-selector.ts';

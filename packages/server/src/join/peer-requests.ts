@@ -4,7 +4,7 @@
  */
 import { FEATURES } from '@torc/base/ports/transport';
 import { normalizeHost, isWildcard } from '../net/endpoint.ts';
-import { isPort } from './node-address.ts';
+import { isPort } from '../settings/node-address.ts';
 import {
   type ListedMember,
   type MemberAddress,
@@ -12,7 +12,7 @@ import {
   MAX_MEMBERS,
   parseMember,
   PeerListError,
-} from './peer-list.ts';
+} from '../settings/peer-list.ts';
 
 export interface ReleaseFeatures {
   /** The features that the node will announce in its handshakes. Release 0.1 sends none. */

@@ -22,8 +22,8 @@ import {
   withDurationEstimate,
   type PlanWithEstimate,
 } from './member-changes.ts';
-import { addressText } from './node-address.ts';
-import { type ListedMember, type MemberAddress, MAX_MEMBERS } from './peer-list.ts';
+import { addressText } from '../settings/node-address.ts';
+import { type ListedMember, type MemberAddress, MAX_MEMBERS } from '../settings/peer-list.ts';
 import type { ReleaseFeatures } from './peer-requests.ts';
 import type { AddressExchange } from './address-exchange.ts';
 import { hasAddresses, toJoiningNode } from './topology-members.ts';

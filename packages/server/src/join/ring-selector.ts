@@ -12,7 +12,7 @@ import { readTopology } from '@torc/node/membership/topology-file';
 import { enrolAgain, unconfirmedIdentity } from '@torc/node/membership/unconfirmed';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { type LayoutCandidate, layoutCandidates, findRunningLayout } from './layout-candidates.ts';
-import { expectedMembership, type ListedMember, type RingSettings } from './peer-list.ts';
+import { expectedMembership, type ListedMember, type RingSettings } from '../settings/peer-list.ts';
 
 const POLL_MS = 500;
 

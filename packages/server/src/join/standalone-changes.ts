@@ -10,7 +10,7 @@ import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITIONS } from '@torc/node/member
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
-import { databaseListText } from './database-list.ts';
+import { databaseListText } from '../settings/database-list.ts';
 import { sharesPort } from './bootstrap-registry.ts';
 import {
   queryCandidateOrRefusal,
@@ -20,7 +20,7 @@ import {
   withDurationEstimate,
   type PlanWithEstimate,
 } from './member-changes.ts';
-import type { ListedMember, MemberAddress } from './peer-list.ts';
+import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
 import type { JoinCandidate } from './peer-requests.ts';
 import { toJoiningNode } from './topology-members.ts';
 

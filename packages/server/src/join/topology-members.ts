@@ -5,8 +5,8 @@
  */
 import type { Topology } from '@torc/node/admin/ring-api';
 import type { JoiningNode } from '@torc/node/admin/change-results';
-import { addressText, parseAddress } from './node-address.ts';
-import type { ListedMember } from './peer-list.ts';
+import { addressText, parseAddress } from '../settings/node-address.ts';
+import type { ListedMember } from '../settings/peer-list.ts';
 
 /**
  * Lists the members of a topology with their addresses. An address that the topology lacks is looked up in `founders`,

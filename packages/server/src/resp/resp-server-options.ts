@@ -8,7 +8,7 @@ import type { ClientAccess } from '../admin/clients/client-access.ts';
 import type { ClientEviction } from '../admin/clients/client-eviction.ts';
 import type { RingHost } from '../admin/ring-host.ts';
 import type { SavePorts } from '../directory/checkpoint-saver.ts';
-import type { AdvertisedAddress } from '../join/node-address.ts';
+import type { AdvertisedAddress } from '../settings/node-address.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 

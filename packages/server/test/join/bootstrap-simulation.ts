@@ -5,7 +5,7 @@
 import { BootstrapRegistry } from '../../src/join/bootstrap-registry.ts';
 import { memberListAnswer, JoinRefusal, type JoinAnswer } from '../../src/join/join-answer.ts';
 import { JoinStateMachine } from '../../src/join/join-state-machine.ts';
-import { parseMember, type ListedMember } from '../../src/join/peer-list.ts';
+import { parseMember, type ListedMember } from '../../src/settings/peer-list.ts';
 
 export interface NodePlan {
   readonly name: string;

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { memberText } from '../../src/join/peer-list.ts';
+import { memberText } from '../../src/settings/peer-list.ts';
 import { BootstrapSimulation, type BootstrapNodeModel, type NodePlan } from './bootstrap-simulation.ts';
 
 type Step = readonly ['start' | 'kill' | 'act' | 'lose', number] | readonly ['pass', number];

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { databaseListText, firstLayouts, type LayoutPins, parseDatabaseList } from '@torc/server/join/database-list';
+import {
+  databaseListText,
+  firstLayouts,
+  type LayoutPins,
+  parseDatabaseList,
+} from '../../src/settings/database-list.ts';
 import { layoutCandidates } from '@torc/server/join/layout-candidates';
-import { parsePeerList } from '@torc/server/join/peer-list';
+import { parsePeerList } from '../../src/settings/peer-list.ts';
 
 function candidatesOf(count: number, pins: LayoutPins): string[] {
   const members = parsePeerList(Array.from({ length: count }, (_, n) => `n${n}=h${n}:17379`).join());

@@ -19,7 +19,7 @@ import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import { expectedMembership, parsePeerList } from '../../src/join/peer-list.ts';
+import { expectedMembership, parsePeerList } from '../../src/settings/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import { FakeSocket } from '../simulated-server/fake-socket.ts';
 

@@ -8,7 +8,7 @@
  */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
-import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 
 const FIRST_PORT = 12_000;
 const BLOCK_PORTS = 50;

@@ -7,7 +7,7 @@ import { CommandDriver } from '@torc/client/driver/command-driver';
 import { compose } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { requireStandalone } from '@torc/server/join/directory-check';
+import { requireStandalone } from '@torc/server/directory/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
 import { createEmbeddedChannel, EmbeddedNode } from './embedded-node.ts';
 import { toTorcError } from './failures.ts';

@@ -9,7 +9,7 @@ import {
   type Signal,
   SIGNALS,
 } from '@torc/server/autoscale/autoscale-settings';
-import { MAX_MEMBERS } from '@torc/server/join/peer-list';
+import { MAX_MEMBERS } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
 import { parse, TomlError } from 'smol-toml';
 import { parseDuration, integerParser } from '../../flags/flag-values.ts';

@@ -5,7 +5,7 @@
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ProviderSettings } from '@torc/server/autoscale/autoscale-settings';
-import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { isLoopback } from '@torc/server/net/loopback';
 import { InvalidArgumentError } from 'commander';
 import { parseDuration, integerParser } from '../../flags/flag-values.ts';

@@ -1,6 +1,6 @@
 /** The node addresses reported to a client: TLS ports if it connected with TLS, otherwise plain ports. */
 import type { Session } from '@torc/commands/session';
-import type { MemberAddress } from '../../join/peer-list.ts';
+import type { MemberAddress } from '../../settings/peer-list.ts';
 import type { Endpoint } from '../../net/endpoint.ts';
 import type { RingHost } from '../ring-host.ts';
 import type { AdminCall, ServerInfo } from '../server-info.ts';

@@ -2,7 +2,7 @@
  * Builds the reply of TORC.STATUS: this node's state and its view of the ring. Used by `torc status` and `torc ring`.
  */
 import type { TorcNode } from '@torc/node/node';
-import type { MemberAddress } from '../../join/peer-list.ts';
+import type { MemberAddress } from '../../settings/peer-list.ts';
 import type { Status } from '../../status.ts';
 import type { ServerInfo } from '../server-info.ts';
 import type { RingHost } from '../ring-host.ts';

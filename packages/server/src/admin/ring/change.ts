@@ -6,10 +6,10 @@ import { RING_ONLY_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import type { RefusedChange } from '@torc/node/admin/change-results';
 import { LAYOUTS } from '@torc/node/admin/database-api';
-import { type LayoutPins, parseDatabaseList, layoutPinConflict } from '../../join/database-list.ts';
+import { type LayoutPins, parseDatabaseList, layoutPinConflict } from '../../settings/database-list.ts';
 import type { ChangeCommand } from '../../join/member-changes.ts';
-import { parseAddress } from '../../join/node-address.ts';
-import { PeerListError } from '../../join/peer-list.ts';
+import { parseAddress } from '../../settings/node-address.ts';
+import { PeerListError } from '../../settings/peer-list.ts';
 import type { AdminCall, AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
 
 /** Maximum length of an argument. It fits an address with the longest valid host name. */

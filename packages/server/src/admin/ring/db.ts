@@ -3,8 +3,8 @@ import { SYNTAX_ERROR } from '@torc/commands/args';
 import { RING_ONLY_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import { LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
-import { parseDatabaseList } from '../../join/database-list.ts';
-import { PeerListError } from '../../join/peer-list.ts';
+import { parseDatabaseList } from '../../settings/database-list.ts';
+import { PeerListError } from '../../settings/peer-list.ts';
 import type { AdminCall, AdminContainer } from '../server-info.ts';
 import { jsonOrRefusalReply } from './change.ts';
 

@@ -4,7 +4,7 @@ import type { RefusedChange } from '@torc/node/admin/change-results';
 import { writeJoinReply } from '../../join/bootstrap-server.ts';
 import { memberListAnswer } from '../../join/join-answer.ts';
 import { StandaloneChanges } from '../../join/standalone-changes.ts';
-import { parseMember, PeerListError } from '../../join/peer-list.ts';
+import { parseMember, PeerListError } from '../../settings/peer-list.ts';
 import type { AdminCall, AdminRow } from '../server-info.ts';
 
 const MAX_CHARS = 1024;

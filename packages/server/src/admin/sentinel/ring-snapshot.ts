@@ -5,7 +5,7 @@
  * uses another node loses nothing but a forwarding hop.
  */
 import { assert } from '@torc/base/assert';
-import type { MemberAddress } from '../../join/peer-list.ts';
+import type { MemberAddress } from '../../settings/peer-list.ts';
 import type { RingHost } from '../ring-host.ts';
 
 export interface NodeSnapshot {

@@ -10,7 +10,7 @@ import {
 } from '../../health/cluster-view.ts';
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
 import { standaloneProblems, ringProblems } from '../../health/problems.ts';
-import { membershipChangeText } from '../../join/change-text.ts';
+import { membershipChangeText } from '../../health/change-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { headlineOf } from './headline.ts';
 import type { CollectedReports } from './collect-reports.ts';

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
-import { MEMBERS_FILE, readMembers, requireNoMembersFile, writeMembers } from '../../src/join/members-file.ts';
-import { parsePeerList } from '../../src/join/peer-list.ts';
+import { MEMBERS_FILE, readMembers, requireNoMembersFile, writeMembers } from '../../src/directory/members-file.ts';
+import { parsePeerList } from '../../src/settings/peer-list.ts';
 
 const stored = { node: 'n2', members: parsePeerList('n2=127.0.0.1:17380,n1=127.0.0.1:17379') };
 

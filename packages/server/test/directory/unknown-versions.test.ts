@@ -9,7 +9,7 @@ import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import { damagedMemberFiles } from '../../src/join/member-files.ts';
+import { damagedMemberFiles } from '../../src/directory/member-files.ts';
 
 function laterStarts(): Uint8Array {
   const bytes = encodeBootList({ wasAccepted: true, starts: [] });

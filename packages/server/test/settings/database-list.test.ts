@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { databaseListText, parseDatabaseList } from '../../src/join/database-list.ts';
+import { databaseListText, parseDatabaseList } from '../../src/settings/database-list.ts';
 
 test('a list of databases has one canonical form', () => {
   const canonical = (text: string): string => databaseListText(parseDatabaseList(text));

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { writeIdentity } from '@torc/node/membership/identity-file';
 import { encodeBootList } from '@torc/node/membership/boot-list';
 import { FsDisk } from '../../src/ports/disk-fs.ts';
-import { damagedMemberFiles } from '../../src/join/member-files.ts';
+import { damagedMemberFiles } from '../../src/directory/member-files.ts';
 
 test('each truncated membership file is reported by name, and no intact one is', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));

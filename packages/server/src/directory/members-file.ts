@@ -18,7 +18,7 @@ import {
   parseMember,
   PeerListError,
   type ListedMember,
-} from './peer-list.ts';
+} from '../settings/peer-list.ts';
 
 export const MEMBERS_FILE = 'cluster/members';
 

@@ -1,7 +1,7 @@
 /** Tests the parsing of the peer list: its contents, its independence of order, and the errors for invalid lists. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectedMembership, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
+import { expectedMembership, parsePeerList, PeerListError } from '../../src/settings/peer-list.ts';
 
 test("a peer list gives each member's address and location, with defaults for omitted fields", () => {
   assert.deepEqual(parsePeerList('n2=127.0.0.1:17380/rack=r2/dc=eu/host=box/weight=3/resp=9000, n1=127.0.0.1:17379'), [

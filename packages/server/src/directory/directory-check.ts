@@ -6,8 +6,13 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { enrol, requireStandaloneDirectory } from '@torc/node/membership/enrol';
 import { requireNoMembersFile } from './members-file.ts';
-import { expectedMembership } from './peer-list.ts';
-import type { PeerSettings } from './peer-network.ts';
+import { expectedMembership, type ListedMember } from '../settings/peer-list.ts';
+
+interface MemberSettings {
+  readonly node: string;
+  readonly members: readonly ListedMember[];
+  readonly mayFound: boolean;
+}
 
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
 export class WriteRefused extends DiskError {}
@@ -25,7 +30,7 @@ export function requireStandalone(disk: Disk): void {
  * Throws the error that starting a node on this data directory would throw, if any. `member` is `undefined` for a
  * standalone node.
  */
-export async function checkDirectory(disk: Disk, member: PeerSettings | undefined): Promise<void> {
+export async function checkDirectory(disk: Disk, member: MemberSettings | undefined): Promise<void> {
   if (member === undefined) return requireStandalone(disk);
   const { node, members, mayFound } = member;
   try {

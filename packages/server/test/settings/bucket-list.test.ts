@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { parseBucketList } from '../../src/join/bucket-list.ts';
-import { expectedMembership, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
+import { parseBucketList } from '../../src/settings/bucket-list.ts';
+import { expectedMembership, parsePeerList, PeerListError } from '../../src/settings/peer-list.ts';
 
 test('a bucket list sets conflict rules and names, and other buckets keep their defaults', () => {
   const buckets = parseBucketList('db1:siblings, carts@3:siblings');
