@@ -240,3 +240,8 @@ export function printableText(bytes: Uint8Array, start = 0, end: number = bytes.
   }
   return text;
 }
+
+/** Like `printableText`, for a string with one character per byte. */
+export function escapeByteString(text: string): string {
+  return printableText(latin1Bytes(text));
+}

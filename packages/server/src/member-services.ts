@@ -1,4 +1,5 @@
 /** The parts that a server has only as a ring member: peer connections, member addresses and clock monitoring. */
+import type { MemberAddress } from '@torc/base/address';
 import type { RefusedChange } from '@torc/node/admin/change-results';
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
@@ -11,7 +12,7 @@ import { addressText } from './settings/node-address.ts';
 import { hostToAdvertise, ownAddress, type OwnAddress } from './settings/own-address.ts';
 import { ownMemberEntry, defaultPeerPort } from './settings/own-entry.ts';
 import { ClockSkewMonitor } from './health/clock-skew-monitor.ts';
-import { type MemberAddress, PeerListError } from './settings/peer-list.ts';
+import { PeerListError } from './settings/peer-list.ts';
 import type { PeerSettings, PeerNetwork } from './join/peer-network.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { requireSecureBind, UnsafeBindError } from './secure-bind.ts';

@@ -1,14 +1,14 @@
 /** Loads the ACL users from the data directory and the settings at startup, and logs user changes and denied access. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { escapeByteString } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_USER } from '@torc/commands/acl/user';
-import { escapeByteString } from './acl/acl-file.ts';
 import { acceptsPassword, hashPassword } from './acl/passwords.ts';
 import { rulesWithoutEffect } from './acl/rules.ts';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersParts } from './acl/users.ts';
-import { type AuditLog, ClientAccess, userNamesText } from './admin/clients/client-access.ts';
+import { type AuditLog, ClientAccess, userNamesText } from '@torc/commands/admin/clients/client-access';
 import { CATALOG } from './admin/server-commands.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import type { NodeLog } from './log/node-log.ts';
@@ -29,7 +29,10 @@ type StartSettings = UserSettings & { readonly dataDirectory: string };
  * Loads the ACL users, and persists those defined by the node's settings. Rejects with a `UsersError`, a `DamageError`
  * or a `DiskError`.
  */
-export async function openClientAccess(settings: StartSettings, { log, ports }: NodeRuntime): Promise<ClientAccess> {
+export async function openClientAccess(
+  settings: StartSettings,
+  { log, ports }: NodeRuntime,
+): Promise<ClientAccess<Users>> {
   const { clock, disk } = ports;
   // Make the users file private: earlier releases left it world-readable, and a copied file may have lost its mode.
   restrictToOwner(join(settings.dataDirectory, USERS_FILE));

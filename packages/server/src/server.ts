@@ -45,7 +45,7 @@ import { NodeStateLogger } from './log/node-state-logger.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { MetricSources } from './metrics/metrics-snapshot.ts';
 import type { RingOptions } from './admin/ring-host.ts';
-import { SentinelPortError } from './admin/sentinel/sentinel-port-error.ts';
+import { SentinelPortError } from './resp/sentinel-port-error.ts';
 import { conversionPeerSettings, membershipOf, MemberServices } from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTlsSettings } from './tls/node-tls.ts';

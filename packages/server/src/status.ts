@@ -1,13 +1,14 @@
 /**
  * The JSON reply of TORC.STATUS, read by `torc status`, `torc ring` and starting members. Field names are public API.
  */
+import type { MemberAddress } from '@torc/base/address';
+import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
 import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
 import type { RingStatus } from '@torc/node/admin/ring-status';
-import type { MemberAddress } from './settings/peer-list.ts';
-import type { CertificateDaysLeft } from './tls/expiry.ts';
 
 export type { ChangeStatus, RefusedChange };
-export type { PlanWithEstimate } from './join/member-changes.ts';
+export type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
+export type { PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
 export {
   classIndexOf,
   type DatabaseStatus,

@@ -1,9 +1,9 @@
 /** `torc hot`: lists the nodes, partitions and keys that currently receive the most commands. */
 import process from 'node:process';
+import type { HotSpotReport } from '@torc/server/status';
 import { Command } from 'commander';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import type { HotSpotReport } from '@torc/server/admin/heat/hot-spot-report';
 import { type ClusterView, mergeReportedLeaders } from '@torc/server/health/cluster-view';
 import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
 import { integerParser } from '../flags/flag-values.ts';

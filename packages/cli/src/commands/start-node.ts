@@ -1,7 +1,7 @@
 /** Runs the node for `torc start` until it is stopped, and reports any failure in one line. */
 import process from 'node:process';
+import { endpointText } from '@torc/base/address';
 import { raiseInliningLimits } from '@torc/server/process/inlining-limits';
-import { endpointText } from '@torc/server/net/endpoint';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/settings/peer-list';

@@ -2,8 +2,7 @@
  * Aggregates and formats the nodes' access statistics for `torc hot`. The JSON field names are a released interface.
  */
 import { groupBy } from '@torc/base/group-by';
-import type { HotSpotReport } from '@torc/server/admin/heat/hot-spot-report';
-import { classIndexOf, indexInClass } from '@torc/server/status';
+import { classIndexOf, indexInClass, type HotSpotReport } from '@torc/server/status';
 import { toJsonBytes, type JsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { type Cell, numericCell, renderTable } from '../table.ts';
 

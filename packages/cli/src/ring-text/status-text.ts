@@ -1,6 +1,6 @@
 /** Formats the output of `torc status`: a table of the ring's members, followed by notes and a list of problems. */
+import { endpointText } from '@torc/base/address';
 import { AskError } from '@torc/server/net/ask-server';
-import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
 import { unshardedBottleneckNotes } from '@torc/server/health/database-text';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { DamageError, DiskError, UnknownFormatError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
-import { SentinelPortError } from '@torc/server/admin/sentinel/sentinel-port-error';
+import { SentinelPortError } from '@torc/server/resp/sentinel-port-error';
 import { errorCodeOf, fallbackOnSystemError } from '@torc/server/process/error-code';
 import { CredentialError } from '@torc/server/process/credential-files';
 import { FileLimitError } from '@torc/server/process/descriptor-budget';

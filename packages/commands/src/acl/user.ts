@@ -100,3 +100,18 @@ export function databaseRules({ databases }: Selector): string[] {
   if (databases === undefined) return [];
   return [databases.length === 0 ? 'resetdbs' : `db=${databases.join(',')}`];
 }
+
+/**
+ * Matches NUL and ASCII whitespace. `\s` is unsuitable: it also matches the byte 0xa0, which occurs inside many UTF-8
+ * characters.
+ */
+const BLANK = /[\0\t-\r ]/;
+
+/** Whether a word has a character that would split it in an ACL file. */
+export function hasBlank(word: string): boolean {
+  return BLANK.test(word);
+}
+
+export function isUserName(name: string): boolean {
+  return name !== '' && !hasBlank(name);
+}

@@ -2,24 +2,22 @@
  * The ACL file, in Redis's syntax: one line `user NAME RULE…` per user. Error messages never quote a possible password.
  */
 import { statSync } from 'node:fs';
-import { printableText } from '@torc/base/bytes';
+import { escapeByteString } from '@torc/base/bytes';
 import { type Catalog, lowerCase } from '@torc/commands/acl/catalog';
-import { NEW_USER, type User } from '@torc/commands/acl/user';
+import { NEW_USER, type User, isUserName } from '@torc/commands/acl/user';
+import { UsersError, RuleError } from '@torc/commands/acl/user-store';
 import { decodeTextFile } from '../process/decode-text-file.ts';
 import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
 import { PRIVATE_MODE } from '../process/file-access.ts';
 import { replaceFile } from '../process/replace-file.ts';
 import { readTextFile, TextFileError } from '../process/text-file.ts';
-import { applyRules, isUserName, RuleError } from './rules.ts';
+import { applyRules } from './rules.ts';
+
+export { UsersError };
 
 /** Maximum size of an ACL file. Published in `docs/reference/limits.md`. */
 const MAX_BYTES = 4 * 1024 * 1024;
 const MAX_PROBLEMS_SHOWN = 5;
-
-/** An error for an invalid ACL file or a rejected change to the ACL users. Its message suggests a fix. */
-export class UsersError extends Error {
-  override readonly name = 'UsersError';
-}
 
 /** Throws a `UsersError` that lists the invalid lines. */
 export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string, User> {
@@ -64,11 +62,6 @@ function addUser(users: Map<string, User>, words: readonly string[], catalog: Ca
     // Identify the rule by position: a password that contains a space splits into words that must not be shown.
     return `rule ${rules.indexOf(error.rule.split(' ')[0] as string) + 1} of ${escapeByteString(name)}: ${error.message}`;
   }
-}
-
-/** Escapes a byte string as printable ASCII. */
-export function escapeByteString(text: string): string {
-  return printableText(Buffer.from(text, 'latin1'));
 }
 
 /** Replaces the file atomically and durably. A new file is readable only by its owner. */

@@ -5,32 +5,23 @@
  * and the users document depend on this, so a word that would not round-trip is rejected.
  */
 import { type Catalog, CATEGORIES, parentCommandOf, lowerCase } from '@torc/commands/acl/catalog';
-import { ALL_KEYS, NEW_USER, NO_RIGHTS, READ, type Selector, type User, WRITE } from '@torc/commands/acl/user';
+import {
+  ALL_KEYS,
+  NEW_USER,
+  NO_RIGHTS,
+  READ,
+  type Selector,
+  type User,
+  WRITE,
+  hasBlank,
+} from '@torc/commands/acl/user';
+import { RuleError, UNMATCHED_PARENTHESIS } from '@torc/commands/acl/user-store';
 import { hashPassword } from './passwords.ts';
 
 const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';
 const BAD_HASH = 'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters';
 const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user does not exist';
-
-/**
- * Matches NUL and ASCII whitespace. `\s` is unsuitable: it also matches the byte 0xa0, which occurs inside many UTF-8
- * characters.
- */
-const BLANK = /[\0\t-\r ]/;
-
-export class RuleError extends Error {
-  override readonly name = 'RuleError';
-  /** The rejected word. It may contain a password. */
-  readonly rule: string;
-
-  constructor(rule: string, message: string) {
-    super(message);
-    this.rule = rule;
-  }
-}
-
-export const UNMATCHED_PARENTHESIS = 'Unmatched parenthesis in acl selector';
 
 export interface RuleContext {
   readonly catalog: Catalog;
@@ -39,10 +30,6 @@ export interface RuleContext {
    * servers or from servers with modules.
    */
   readonly keepsUnknown: boolean;
-}
-
-export function isUserName(name: string): boolean {
-  return name !== '' && !BLANK.test(name);
 }
 
 /**
@@ -122,7 +109,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
 function applySelectorRule(selector: Selector, given: string, context: RuleContext): Selector {
   const word = lowerCase(given);
   const rule = ALIASES.get(word) ?? given;
-  if (BLANK.test(rule)) throw new RuleError(rule, SYNTAX);
+  if (hasBlank(rule)) throw new RuleError(rule, SYNTAX);
   if (word === 'resetkeys') return { ...selector, keys: [] };
   if (word === 'resetchannels') return { ...selector, channels: [] };
   if (word === 'alldbs' || word === 'resetdbs') return { ...selector, databases: word === 'alldbs' ? undefined : [] };

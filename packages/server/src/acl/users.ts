@@ -18,10 +18,11 @@ import {
   userRules,
   withOnlyPassword,
 } from '@torc/commands/acl/user';
+import { type UserStore, RuleError, UsersError } from '@torc/commands/acl/user-store';
 import type { DocumentExchange } from '@torc/node/membership/document-exchange';
-import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
+import { readAclFile, writeAclFile } from './acl-file.ts';
 import { acceptsPassword } from './passwords.ts';
-import { applyRules, RuleError } from './rules.ts';
+import { applyRules } from './rules.ts';
 import { importDigestsOf, importConfiguredUsers, NO_USERS, type ConfiguredUsers } from './settings-import.ts';
 import {
   documentText,
@@ -65,7 +66,7 @@ type Watcher = (names: readonly string[], cause: 'here' | 'peer') => void;
 
 type Exchange = Pick<DocumentExchange, 'caughtUp' | 'spread'>;
 
-export class Users {
+export class Users implements UserStore {
   readonly #parts: UsersParts;
   readonly #accounts = new Map<string, Account>();
   readonly #watchers: Watcher[] = [];

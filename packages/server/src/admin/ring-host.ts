@@ -1,8 +1,6 @@
-/** The interface through which commands use the ring: request routing and member addresses. */
-import { createHash } from 'node:crypto';
-import { KEY_SCOPES, CROSS_SLOT_MULTI_MODES, type RingAccess, type RoutingOptions } from '@torc/commands/ring-access';
-import type { RingApi } from '@torc/node/admin/ring-api';
-import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
+/** The server's view of the ring: the operator's settings, request routing, member addresses and join requests. */
+import type { AdminRing } from '@torc/commands/admin/admin-ring';
+import { KEY_SCOPES, CROSS_SLOT_MULTI_MODES, type RoutingOptions } from '@torc/commands/ring-access';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/replica-mover';
 import {
@@ -12,7 +10,7 @@ import {
   type NoMajorityPolicy,
 } from '@torc/node/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
-import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
+import type { ListedMember } from '../settings/peer-list.ts';
 
 /**
  * The ways in which a node can handle a command for a slot of which it has no replica. With `off`, it forwards the
@@ -38,18 +36,9 @@ export interface RingOptions extends Partial<HintPolicy>, RoutingOptions {
   readonly spareAfterMs?: number;
 }
 
-export interface RingHost extends RingOptions, RingAccess {
-  /** The address of a member, or `undefined` if it is unknown. */
-  placeOf(node: string): MemberAddress | undefined;
+export interface RingHost extends RingOptions, AdminRing {
   /** The members at the time this node started. */
   readonly listed: readonly ListedMember[];
   /** Answers a join request, or throws a `JoinRefusal`. Absent in rings whose members have fixed addresses. */
   readonly answerJoin?: (asker: ListedMember) => JoinAnswer;
-  /** Set if the member was started with an autoscaling policy. */
-  readonly autoscaler?: Pick<Autoscaler, 'status'> | undefined;
-}
-
-/** A Redis Cluster node id: 40 hexadecimal digits, stable for a given cluster and node name. */
-export function redisNodeId({ clusterId }: RingApi, node: string): string {
-  return createHash('sha1').update(`${clusterId}/${node}`).digest('hex');
 }

@@ -1,81 +1,22 @@
-/** The server's command table: the data commands, plus the administrative commands that need a server. */
+/**
+ * The server's command table. Four commands are defined in this folder, because they use parts of this package: the
+ * backup codecs (TORC.BACKUP), the join protocol (TORC.CHANGE, TORC.JOIN) and the CLI's status format (TORC.STATUS).
+ */
 import type { Catalog } from '@torc/commands/acl/catalog';
 import { catalogOf } from '@torc/commands/acl/catalog-of';
+import { ADMIN_COMMANDS } from '@torc/commands/admin/admin-commands';
 import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { CommandTable } from '@torc/commands/table/command-table';
 import { commandFamily } from '@torc/commands/table/row';
-import { client } from './clients/client.ts';
-import { HELLO_ROWS } from './clients/hello.ts';
-import { cluster, torcSlots } from './cluster/cluster.ts';
-import { hotkeys } from './heat/hotkeys.ts';
-import { info } from './info/info.ts';
-import { latency } from './info/latency.ts';
-import { memory } from './info/memory.ts';
-import { slowlog } from './info/slowlog.ts';
-import { monitor } from './monitor/monitor.ts';
-import { SUBSCRIBE_ROWS } from './pubsub/subscribe.ts';
-import { torcAutoscale } from './ring/autoscale.ts';
-import { torcChange, torcMoves } from './ring/change.ts';
-import { torcCompact } from './ring/compact.ts';
-import { torcRepair, torcVerify } from './ring/compare.ts';
-import { torcDb } from './ring/db.ts';
-import { torcDc, torcQuiesce } from './ring/dc.ts';
-import { torcHot } from './ring/hot.ts';
-import { torcJoin } from './ring/join.ts';
-import { torcRecover } from './ring/recover.ts';
-import { torcStatus } from './ring/status.ts';
-import { torcTopology, torcVoters } from './ring/topology.ts';
-import { sentinel } from './sentinel/sentinel.ts';
-import { torcBackup } from './server/backup.ts';
-import { command } from './server/command.ts';
-import { config } from './server/config.ts';
-import { debug } from './server/debug.ts';
-import { moduleCommand } from './server/module.ts';
-import { role } from './server/role.ts';
-import { SAVE_ROWS } from './server/save.ts';
-import { shutdown } from './server/shutdown.ts';
-import { acl } from './users/acl.ts';
+import { torcBackup } from './backup.ts';
+import { torcChange } from './change.ts';
+import { torcJoin } from './join.ts';
+import { torcStatus } from './status.ts';
 
 export const COMMANDS: CommandTable = new CommandTable([
   ...DATA_COMMANDS,
-  ...commandFamily('connection', [client, ...HELLO_ROWS]),
-  ...commandFamily('server', [
-    acl,
-    command,
-    config,
-    debug,
-    hotkeys,
-    info,
-    latency,
-    memory,
-    moduleCommand,
-    monitor,
-    role,
-    ...SAVE_ROWS,
-    sentinel,
-    shutdown,
-    slowlog,
-  ]),
-  ...commandFamily('pubsub', SUBSCRIBE_ROWS),
-  ...commandFamily('cluster', [cluster, torcSlots]),
-  ...commandFamily('server', [
-    torcBackup,
-    torcChange,
-    torcDc,
-    torcQuiesce,
-    torcDb,
-    torcAutoscale,
-    torcHot,
-    torcJoin,
-    torcMoves,
-    torcRecover,
-    torcRepair,
-    torcVerify,
-    torcCompact,
-    torcStatus,
-    torcTopology,
-    torcVoters,
-  ]),
+  ...ADMIN_COMMANDS,
+  ...commandFamily('server', [torcBackup, torcChange, torcJoin, torcStatus]),
 ]);
 
 const ON_SENTINEL_PORT =

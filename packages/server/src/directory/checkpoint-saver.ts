@@ -2,6 +2,7 @@
  * SAVE, BGSAVE and LASTSAVE: writes checkpoints into the data directory, one at a time. Like Redis's dump file, a new
  * checkpoint replaces the previous one, which is removed once the new one is complete.
  */
+import type { Checkpoints } from '@torc/commands/admin/admin-server';
 import { USERS_FILE } from '../acl/users-file.ts';
 import { USAGE_FILE } from '@torc/node/databases/usage-record';
 import { FUNCTIONS_FILE } from '../scripts/functions-file.ts';
@@ -23,7 +24,7 @@ export interface SavePorts {
 /** Matches checkpoints made by SAVE. Checkpoints with other names are never removed. */
 export const SAVE_NAME_PATTERN: RegExp = /^save-\d+$/;
 
-export class CheckpointSaver {
+export class CheckpointSaver implements Checkpoints {
   readonly #ports: SavePorts;
   #isRunning = false;
   #lastMs: number;
@@ -61,6 +62,11 @@ export class CheckpointSaver {
     this.#isRunning = false;
     this.#succeeded = outcome.status === 'fulfilled';
     if (outcome.status === 'rejected') throw outcome.reason as Error;
+  }
+
+  /** Clients see a failure in the INFO field `rdb_last_bgsave_status`. */
+  saveInBackground(): void {
+    this.save().catch(() => undefined);
   }
 
   async #save(): Promise<void> {

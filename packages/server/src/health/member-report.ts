@@ -3,7 +3,7 @@
  * its fields may be added to, but not changed.
  */
 import type { ServerInfo } from '../admin/server-info.ts';
-import { type MemoryAndDiskUsage, statusOf } from '../admin/info/status.ts';
+import { type MemoryAndDiskUsage, statusOf } from '../admin/status.ts';
 import { decisionText } from '../autoscale/decision-text.ts';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 import type { Status } from '../status.ts';

@@ -5,7 +5,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { DEFAULT_USER, type User } from '@torc/commands/acl/user';
 import type { Session } from '@torc/commands/session';
-import type { ClientAccess } from '../admin/clients/client-access.ts';
+import type { ClientAccess } from '@torc/commands/admin/clients/client-access';
 import { HttpError } from './http-error.ts';
 
 const AUTHORIZATION = /^(basic|bearer)(?: +(.*))?$/i;

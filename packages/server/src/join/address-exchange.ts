@@ -5,6 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { pid } from 'node:process';
+import type { MemberAddress } from '@torc/base/address';
 import { asciiBytes } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -16,7 +17,7 @@ import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestAddresses } from './member-requests.ts';
 import { MemberAddresses, type AddressChange } from './member-addresses.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
-import { type ListedMember, type MemberAddress, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
+import { type ListedMember, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
 import { type AddressReply, encodeAddressReply, type PeerRequest } from './peer-requests.ts';
 import { membersWithAddresses } from './topology-members.ts';
 

@@ -8,9 +8,10 @@
  * 3. This class never sends the list to other nodes. The founder sends it only after storing it durably and starting as
  *    a member. If the founder crashes before then, it can start over, because no other node has seen the list.
  */
+import type { MemberAddress } from '@torc/base/address';
 import { JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { addressText } from '../settings/node-address.ts';
-import { validateMemberList, memberText, type ListedMember, type MemberAddress } from '../settings/peer-list.ts';
+import { validateMemberList, memberText, type ListedMember } from '../settings/peer-list.ts';
 
 /**
  * A node that is waiting to form the cluster is dropped from the list of arrived nodes this long after its last join

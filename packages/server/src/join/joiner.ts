@@ -3,6 +3,7 @@
  * `JoinStateMachine`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberAddress } from '@torc/base/address';
 import type { NodeLog } from '../log/node-log.ts';
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -11,7 +12,7 @@ import type { JoinRequestHandler } from './bootstrap-server.ts';
 import { decodeAnswer, type JoinAnswer, JoinRefusal } from './join-answer.ts';
 import { JoinStateMachine } from './join-state-machine.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
-import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
+import type { ListedMember } from '../settings/peer-list.ts';
 
 const RETRY_INTERVAL_MS = 250;
 

@@ -7,8 +7,9 @@
  * 2. Each address change is stored together with the member list's address at that time, and applies only while the
  *    list still has that address. If an operator edits the list, the edit therefore takes precedence.
  */
+import type { MemberAddress } from '@torc/base/address';
 import { addressText } from '../settings/node-address.ts';
-import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
+import type { ListedMember } from '../settings/peer-list.ts';
 
 export const ADDRESS_TAKEOVER_DELAY_MS = 15_000;
 const MAX_HINTS = 3;

@@ -2,13 +2,13 @@
  * Sends one of the requests defined in `peer-requests.ts` to another node's peer port. Older releases respond only on
  * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
  */
+import type { Endpoint, MemberAddress } from '@torc/base/address';
 import { FEATURES } from '@torc/base/ports/transport';
 import { askServer, AskError } from '../net/ask-server.ts';
-import type { Endpoint } from '../net/endpoint.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, parsePeerPortRefusal } from './join-answer.ts';
 import { isPort } from '../settings/node-address.ts';
-import { type ListedMember, type MemberAddress, memberText } from '../settings/peer-list.ts';
+import { type ListedMember, memberText } from '../settings/peer-list.ts';
 import { parseAddressReply, type AddressReply, addressReplyFromStatus, type PeerRequest } from './peer-requests.ts';
 
 export const REQUEST_TIMEOUT_MS = 3000;

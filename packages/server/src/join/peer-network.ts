@@ -1,5 +1,6 @@
 /** A ring member's peer networking: its peer port, its credentials and the addresses of the other members. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberAddress } from '@torc/base/address';
 import { assert } from '@torc/base/assert';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
@@ -16,13 +17,7 @@ import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
 import { joinReply } from './join-answer.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
-import {
-  type ListedMember,
-  type MemberAddress,
-  PeerListError,
-  randomClusterId,
-  type RingSettings,
-} from '../settings/peer-list.ts';
+import { type ListedMember, PeerListError, randomClusterId, type RingSettings } from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
 import { RingChanges } from './ring-changes.ts';
 import { RingSelector } from './ring-selector.ts';

@@ -2,17 +2,11 @@
  * Requests that nodes exchange outside the transport, as JSON lines on the peer port: to join, to describe a standby
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
+import type { MemberAddress } from '@torc/base/address';
 import { FEATURES } from '@torc/base/ports/transport';
 import { normalizeHost, isWildcard } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
-import {
-  type ListedMember,
-  type MemberAddress,
-  memberText,
-  MAX_MEMBERS,
-  parseMember,
-  PeerListError,
-} from '../settings/peer-list.ts';
+import { type ListedMember, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
 
 export interface ReleaseFeatures {
   /** The features that the node will announce in its handshakes. Release 0.1 sends none. */

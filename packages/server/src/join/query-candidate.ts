@@ -3,12 +3,11 @@
  * client port, but the request goes to its peer port. If the request fails, the client port is probed too, so that the
  * error message can refer to the port that the operator typed.
  */
+import { type Endpoint, endpointText, type MemberAddress } from '@torc/base/address';
 import { AskError, askServer } from '../net/ask-server.ts';
-import { type Endpoint, endpointText } from '../net/endpoint.ts';
 import { DialError, type DialFailure, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { REQUEST_TIMEOUT_MS, withRequestTimeout } from './member-requests.ts';
 import { addressText, isPort } from '../settings/node-address.ts';
-import type { MemberAddress } from '../settings/peer-list.ts';
 import { type JoinCandidate, parseCandidate, type PeerRequest } from './peer-requests.ts';
 
 const START = 'start the new node with --standby on an empty directory';

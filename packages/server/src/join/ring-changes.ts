@@ -5,7 +5,9 @@
  *    it.
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
+import type { MemberAddress } from '@torc/base/address';
 import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { withDurationEstimate, type PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
 import type { ChangeOptions, ChangeRequest, ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
 import { LAYOUT_CHANGE_FORMAT } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
@@ -14,16 +16,9 @@ import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { sharesPort } from './bootstrap-registry.ts';
 import { admittedAnswer, memberListAnswer, usePeerPortRefusal, type JoinAnswer, JoinRefusal } from './join-answer.ts';
-import {
-  queryCandidateOrRefusal,
-  type MemberChanges,
-  type ChangeCommand,
-  refusalIfTooOld,
-  withDurationEstimate,
-  type PlanWithEstimate,
-} from './member-changes.ts';
+import { queryCandidateOrRefusal, type MemberChanges, type ChangeCommand, refusalIfTooOld } from './member-changes.ts';
 import { addressText } from '../settings/node-address.ts';
-import { type ListedMember, type MemberAddress, MAX_MEMBERS } from '../settings/peer-list.ts';
+import { type ListedMember, MAX_MEMBERS } from '../settings/peer-list.ts';
 import type { ReleaseFeatures } from './peer-requests.ts';
 import type { AddressExchange } from './address-exchange.ts';
 import { hasAddresses, toJoiningNode } from './topology-members.ts';

@@ -2,6 +2,8 @@
  * Handles membership changes on a standalone node. The node converts itself into a one-member ring when another node is
  * first added. The conversion is irreversible, so the request is fully validated beforehand.
  */
+import type { MemberAddress } from '@torc/base/address';
+import { withDurationEstimate, type PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
 import { planFirstAddition } from '@torc/node/admin/first-addition';
 import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
 import { usageWarnings } from '@torc/node/databases/usage-warnings';
@@ -12,15 +14,8 @@ import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';
 import { sharesPort } from './bootstrap-registry.ts';
-import {
-  queryCandidateOrRefusal,
-  type MemberChanges,
-  type ChangeCommand,
-  refusalIfTooOld,
-  withDurationEstimate,
-  type PlanWithEstimate,
-} from './member-changes.ts';
-import type { ListedMember, MemberAddress } from '../settings/peer-list.ts';
+import { queryCandidateOrRefusal, type MemberChanges, type ChangeCommand, refusalIfTooOld } from './member-changes.ts';
+import type { ListedMember } from '../settings/peer-list.ts';
 import type { JoinCandidate } from './peer-requests.ts';
 import { toJoiningNode } from './topology-members.ts';
 

@@ -1,5 +1,5 @@
 /** RESP server metrics: connections, commands and errors. */
-import type { CommandCounts } from '../admin/info/command-stats.ts';
+import type { CommandCounts } from '@torc/commands/admin/info/command-stats';
 import { REJECTION_CODES } from '@torc/commands/render';
 import type { ServerInfo } from '../admin/server-info.ts';
 import { type Labels, type Metric, defineMetrics, withZeroCounts } from './metric.ts';

@@ -1,10 +1,10 @@
 /** Sends one command to a RESP server over a new connection, with a timeout. */
 import { connect } from 'node:net';
 import { inspect } from 'node:util';
+import { type Endpoint, endpointText } from '@torc/base/address';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
-import { type Endpoint, endpointText } from './endpoint.ts';
 import { lookupHost } from './host-resolver.ts';
 
 /** Maximum reply size. The status of a ring with 16,384 partitions takes 0.5 MiB. */

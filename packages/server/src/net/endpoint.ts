@@ -1,10 +1,5 @@
-/** Hosts and ports. A host is a name or an address; an IPv6 address has brackets only in text, before a port. */
+/** Validates and normalizes hosts. A host is a name or an IP address. */
 import { isIP, isIPv6 } from 'node:net';
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
 
 /**
  * Matches a host name. The part after the last dot must not be numeric, so that a mistyped IP address is not accepted
@@ -12,11 +7,6 @@ export interface Endpoint {
  */
 const HOST_NAME = /^(?:\w[\w-]{0,62}\.)*(?!\d+\.?$)\w[\w-]{0,62}\.?$/;
 const LONGEST_NAME = 253;
-
-/** Formats an endpoint as text, such as `127.0.0.1:7379`, `db1.example.com:7379` or `[::1]:7379`. */
-export function endpointText({ host, port }: Endpoint): string {
-  return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
-}
 
 /** Normalizes a host to lower case without brackets. Returns `undefined` if it is neither a name nor an address. */
 export function normalizeHost(text: string): string | undefined {

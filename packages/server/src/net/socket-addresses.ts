@@ -1,11 +1,6 @@
 /** The remote and local addresses of a client connection. A closed socket may have neither. */
+import { type LocalEndpoint, type Endpoint, endpointText } from '@torc/base/address';
 import type { SocketAddresses } from './client-socket.ts';
-import { type Endpoint, endpointText } from './endpoint.ts';
-
-/** The local address and port that a client connected to. */
-export interface LocalEndpoint extends Endpoint {
-  readonly isTls: boolean;
-}
 
 export function remoteAddressOf({ remoteAddress = '', remotePort = 0 }: SocketAddresses): string {
   return endpointText({ host: remoteAddress, port: remotePort });

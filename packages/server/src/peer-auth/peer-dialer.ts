@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type Endpoint, endpointText } from '../net/endpoint.ts';
+import { type Endpoint, endpointText } from '@torc/base/address';
 import { lookupHost } from '../net/host-resolver.ts';
 import { errorCodeOf } from '../process/error-code.ts';
 import { nodeNameOf } from '../tls/certificates.ts';

@@ -12,7 +12,7 @@ import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
-import type { AdminCall, ServerInfo } from '../admin/server-info.ts';
+import type { ServerCall, ServerInfo } from '../admin/server-info.ts';
 import { upcomingKeys } from './connection/pipeline-prefetch.ts';
 import type { RingPipeline } from './ring/ring-pipeline.ts';
 
@@ -42,7 +42,7 @@ export class Dispatcher {
   prepared: Preparation | undefined;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
-  readonly #call: AdminCall;
+  readonly #call: ServerCall;
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
   readonly #ring: RingPipeline;
@@ -53,7 +53,7 @@ export class Dispatcher {
     return upcomingKeys(this.#decoder, this.#call.db);
   };
 
-  constructor(call: AdminCall, decoder: RespDecoder, ring: RingPipeline, listener: WaitListener) {
+  constructor(call: ServerCall, decoder: RespDecoder, ring: RingPipeline, listener: WaitListener) {
     this.#call = call;
     this.#server = call.server;
     this.#decoder = decoder;

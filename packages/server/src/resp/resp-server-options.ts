@@ -1,14 +1,15 @@
 /** The settings and dependencies of the RESP server. */
+import type { AdvertisedAddress } from '@torc/base/address';
 import type { Libraries } from '@torc/commands/scripting/libraries';
 import type { ScriptWorkers } from '@torc/commands/scripting/lua/bridge';
 import type { ScriptingState } from '@torc/commands/scripting/scripts';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { ClientAccess } from '../admin/clients/client-access.ts';
-import type { ClientEviction } from '../admin/clients/client-eviction.ts';
+import type { ClientAccess } from '@torc/commands/admin/clients/client-access';
+import type { Users } from '../acl/users.ts';
+import type { ClientEviction } from './connection/client-eviction.ts';
 import type { RingHost } from '../admin/ring-host.ts';
 import type { SavePorts } from '../directory/checkpoint-saver.ts';
-import type { AdvertisedAddress } from '../settings/node-address.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
@@ -51,7 +52,7 @@ export interface RespServerOptions extends ClientPortOptions, ModeOptions {
   /** The node's TLS certificates, used for clients, peers or both. */
   readonly certificates?: Certificates | undefined;
   /** If omitted, only the user `default` exists initially, and changes to users are not persisted. */
-  readonly access?: ClientAccess;
+  readonly access?: ClientAccess<Users>;
   /** The scripts of an embedded node, which exist before its server does. */
   readonly scripts?: ScriptingState;
   /** Runs long scripts. If omitted, they fail. */

@@ -14,15 +14,15 @@ import type { NodeListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { Users } from '../acl/users.ts';
-import { ClientAccess } from '../admin/clients/client-access.ts';
-import type { ClientEviction } from '../admin/clients/client-eviction.ts';
-import { ClientPause } from '../admin/clients/client-pause.ts';
-import type { ClientInfo } from '../admin/clients/client-info.ts';
-import { CommandStats } from '../admin/info/command-stats.ts';
-import { processInfo } from '../admin/info/process-info.ts';
-import { type MonitorOutput, Monitors } from '../admin/monitor/monitors.ts';
+import { ClientAccess } from '@torc/commands/admin/clients/client-access';
+import type { ClientEviction } from './connection/client-eviction.ts';
+import { ClientPause } from '@torc/commands/admin/clients/client-pause';
+import type { ClientInfo } from '@torc/commands/admin/clients/client-info';
+import { CommandStats } from '@torc/commands/admin/info/command-stats';
+import { processInfo } from '../process/process-info.ts';
+import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monitors';
 import type { RingHost } from '../admin/ring-host.ts';
-import { MasterWatch } from '../admin/sentinel/master-watch.ts';
+import { MasterWatch } from '@torc/commands/admin/sentinel/master-watch';
 import { CATALOG, COMMANDS } from '../admin/server-commands.ts';
 import { initialCounters, type ServerInfo } from '../admin/server-info.ts';
 import { diskUsageBytes } from '../directory/disk-usage.ts';
@@ -197,7 +197,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       debugAllowed: options.debugAllowed,
       access: options.access ?? passwordlessAccess(clock),
       stats: new CommandStats(clock, () => node.wallMs()),
-      pauses: new ClientPause(() => clock.monotonicMs()),
+      pauses: new ClientPause(clock),
       encodingThresholds: new Map(),
       monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
       saves: savesOf(node, options),
@@ -457,7 +457,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     return (
       connection && {
         backlogBytes: connection.replyBytes + connection.unsentBytes,
-        push: (bytes) => connection.push(bytes),
+        push: (lines) => connection.push(Buffer.from(lines, 'latin1')),
         disconnect: (heldBytes) => {
           if (heldBytes !== undefined) this.onEvicted(connection, 'not-reading', heldBytes);
           connection.socket.destroy();
@@ -521,6 +521,6 @@ function savesOf(node: TorcNode, { saves }: RespServerOptions): CheckpointSaver 
   });
 }
 
-function passwordlessAccess(clock: Clock): ClientAccess {
+function passwordlessAccess(clock: Clock): ClientAccess<Users> {
   return new ClientAccess(new Users({ catalog: CATALOG, wallMs: () => clock.wallMs() }), clock);
 }

@@ -1,13 +1,7 @@
 /** Parses and formats node addresses: `host:port`, or `host:port@peer-port` as in Redis Cluster. */
-import { endpointText, normalizeHost, isWildcard } from '../net/endpoint.ts';
-import { type MemberAddress, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
-
-/** The value of `--advertise`. Omitted ports default to the listening ports. */
-export interface AdvertisedAddress {
-  readonly host: string;
-  readonly respPort?: number;
-  readonly peerPort?: number;
-}
+import { type AdvertisedAddress, endpointText, type MemberAddress } from '@torc/base/address';
+import { normalizeHost, isWildcard } from '../net/endpoint.ts';
+import { PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
 
 const ADDRESS = /^(\[[^\]]+\]|[^:@]+)(?::(\d{1,5})(?:@(\d{1,5}))?)?$/;
 

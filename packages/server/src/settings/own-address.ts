@@ -1,8 +1,8 @@
 /** Derives a node's listen addresses and advertised address from its settings. */
+import type { AdvertisedAddress, MemberAddress } from '@torc/base/address';
 import { isWildcard } from '../net/endpoint.ts';
 import { isLoopback } from '../net/loopback.ts';
-import type { AdvertisedAddress } from './node-address.ts';
-import { type MemberAddress, PeerListError } from './peer-list.ts';
+import { PeerListError } from './peer-list.ts';
 
 export interface AddressOptions {
   /** The default host, used if neither `bind` nor `advertise` is set. */

@@ -1,6 +1,6 @@
 /** A node's own entry in a list of members, from its settings. */
 import { hostname } from 'node:os';
-import { endpointText } from '../net/endpoint.ts';
+import { endpointText } from '@torc/base/address';
 import type { OwnAddress } from './own-address.ts';
 import { type ListedMember, memberText, parseMember, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
 

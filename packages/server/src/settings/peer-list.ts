@@ -4,10 +4,11 @@
  * after a slash. The order of entries is irrelevant.
  */
 import { createHash, randomBytes } from 'node:crypto';
+import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
 import type { FirstLayouts } from '@torc/node/membership/first-layouts';
-import { endpointText, normalizeHost, isWildcard } from '../net/endpoint.ts';
+import { normalizeHost, isWildcard } from '../net/endpoint.ts';
 
 export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 
@@ -163,15 +164,6 @@ function parseWeight(text: string, node: string): number {
   const weight = Number(text);
   if (/^\d{1,5}$/.test(text) && weight >= 1 && weight <= 65_535) return weight;
   throw new PeerListError(`invalid weight ${text} for ${node}: use an integer from 1 to 65535`);
-}
-
-/** The address of a member. */
-export interface MemberAddress {
-  readonly host: string;
-  readonly respPort: number;
-  readonly peerPort: number;
-  /** The member's port for TLS clients. Undefined until the member has announced such a port. */
-  readonly tlsPort?: number;
 }
 
 /** Formats, in canonical form, the databases whose name or conflict rule differs from the default. */

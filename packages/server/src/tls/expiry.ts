@@ -1,15 +1,10 @@
 /** The time until a node's certificates expire, as shown by INFO, the metrics and `torc status`. */
+import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
 
 /** A certificate that expires within this many days causes a warning. Published in `docs/operating/security.md`. */
 export const EXPIRY_WARNING_DAYS = 14;
 
 const DAY_MS = 86_400_000;
-
-/** Whole days left. Negative after expiry. */
-export interface CertificateDaysLeft {
-  readonly certificateDays: number;
-  readonly authorityDays?: number;
-}
 
 export interface CertificateExpiry {
   readonly expiresMs: number;

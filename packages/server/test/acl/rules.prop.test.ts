@@ -7,7 +7,8 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { type RequiredPermissions, Rights } from '@torc/commands/acl/rights';
 import { NEW_USER, INITIAL_DEFAULT_USER, type User, userRules } from '@torc/commands/acl/user';
-import { applyRules, RuleError, rulesWithoutEffect } from '../../src/acl/rules.ts';
+import { RuleError } from '@torc/commands/acl/user-store';
+import { applyRules, rulesWithoutEffect } from '../../src/acl/rules.ts';
 import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
 
 const strict = { catalog, keepsUnknown: false };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { ringPositionOf, slotOf } from '@torc/base/position';
-import type { HotSpotReport } from '../../src/admin/heat/hot-spot-report.ts';
+import type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
 import { InProcessRing } from '../support/in-process-ring.ts';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';

@@ -1,7 +1,7 @@
 /** Sentinel's queries and events on a simulated ring, while nodes fail, are cut off and leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MASTER_SWITCH_DELAY_MS } from '../../src/admin/sentinel/master-tracker.ts';
+import { MASTER_SWITCH_DELAY_MS } from '@torc/commands/admin/sentinel/master-tracker';
 import { type Name, type Pipeline, type PlainReply, SimRing } from '../transcripts/sim-ring.ts';
 
 async function masterAt(node: Pipeline): Promise<PlainReply | undefined> {

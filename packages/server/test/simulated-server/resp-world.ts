@@ -15,7 +15,7 @@ import { SimScriptWorkers } from '@torc/sim/script-workers';
 import { storageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import type { ClientEviction } from '../../src/admin/clients/client-eviction.ts';
+import type { ClientEviction } from '../../src/resp/connection/client-eviction.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import { CheckingClient } from './checking-client.ts';
 import { ReplyLedger, type ObservedWrites } from './reply-ledger.ts';

@@ -3,16 +3,12 @@
  * any cluster.
  */
 import assert from 'node:assert/strict';
+import type { MemberAddress } from '@torc/base/address';
 import { RingApi } from '@torc/node/admin/ring-api';
 import { enrol } from '@torc/node/membership/enrol';
 import { compose } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';
-import {
-  expectedMembership,
-  type ListedMember,
-  type MemberAddress,
-  parsePeerList,
-} from '../../src/settings/peer-list.ts';
+import { expectedMembership, type ListedMember, parsePeerList } from '../../src/settings/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RespServerOptions } from '../../src/resp/resp-server-options.ts';
 import { respOptions, type ServeOptions } from '../../src/server.ts';

@@ -2,7 +2,7 @@
 import { groupBy } from '@torc/base/group-by';
 import type { Rights } from '@torc/commands/acl/rights';
 import type { Autoscaler, HotKey, SlowCommand, Snapshot } from '@torc/dashboard/model';
-import { parseSketchKey } from '../../admin/heat/sampled-keys.ts';
+import { parseSketchKey } from '@torc/commands/admin/heat/sampled-keys';
 import type { ReportDetails } from '../../health/member-report.ts';
 import { formatCell, quoteBytes } from '../../bytes-text.ts';
 

@@ -3,7 +3,7 @@ import type { BlockingCommand } from '@torc/commands/blocking-specs/wait-conditi
 import type { Redirect } from '@torc/commands/routing/forward';
 import { BlockedCall } from '@torc/commands/blocked-clients/blocked-call';
 import type { AttemptResult } from '@torc/commands/blocked-clients/attempt';
-import type { AdminCall } from '../../admin/server-info.ts';
+import type { ServerCall } from '../../admin/server-info.ts';
 
 export interface BlockingListener {
   readonly redirect: Redirect;
@@ -23,12 +23,12 @@ export class BlockingRunner {
   isActive = false;
   /** Whether that command's first attempt found nothing. */
   isWaiting = false;
-  readonly #call: AdminCall;
+  readonly #call: ServerCall;
   readonly #host: Host;
   readonly #listener: BlockingListener;
   #blocked: BlockedCall | undefined;
 
-  constructor(call: AdminCall, host: Host, listener: BlockingListener) {
+  constructor(call: ServerCall, host: Host, listener: BlockingListener) {
     this.#call = call;
     this.#host = host;
     this.#listener = listener;

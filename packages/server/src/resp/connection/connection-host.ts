@@ -3,7 +3,7 @@ import type { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { ClientEviction } from '../../admin/clients/client-eviction.ts';
+import type { ClientEviction } from './client-eviction.ts';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { Connection } from '../connection.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';

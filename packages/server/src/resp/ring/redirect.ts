@@ -11,12 +11,12 @@
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';
 import { keyArguments } from '@torc/commands/table/keys';
-import { isNodeRedis, ringHostForClient } from '../../admin/cluster/client-addresses.ts';
-import type { AdminCall } from '../../admin/server-info.ts';
+import { isNodeRedis, ringHostForClient } from '@torc/commands/admin/cluster/client-addresses';
+import type { ServerCall } from '../../admin/server-info.ts';
 import type { DrainRedirector } from './drain-redirector.ts';
 
 /** The `MOVED` error for a command whose keys are in one partition, or `undefined` if it should be forwarded. */
-export function movedReply(call: AdminCall, command: Command, departure: DrainRedirector): string | undefined {
+export function movedReply(call: ServerCall, command: Command, departure: DrainRedirector): string | undefined {
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
   if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedis(call.session))) return undefined;

@@ -21,9 +21,9 @@ import { includesAll, type KeyHashes } from '@torc/node/key-hashes';
 import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { FinishSample } from '../../admin/heat/command-sampler.ts';
+import type { FinishSample } from '@torc/commands/admin/heat/command-sampler';
 import type { RingHost } from '../../admin/ring-host.ts';
-import type { AdminCall } from '../../admin/server-info.ts';
+import type { ServerCall } from '../../admin/server-info.ts';
 import { DrainRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
@@ -90,7 +90,7 @@ export class RingPipeline {
   /** Whether the next command is pipelined, meaning that the client sent it together with the previous command. */
   isPipelined = false;
   readonly departure: DrainRedirector;
-  readonly #call: AdminCall;
+  readonly #call: ServerCall;
   readonly #listener: RingPipelineListener;
   readonly #replies: ReplyQueue;
   /** The pending request that the current command follows. */
@@ -99,7 +99,7 @@ export class RingPipeline {
   #awaited: ReplySlot | undefined = undefined;
   readonly redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
 
-  constructor(call: AdminCall, listener: RingPipelineListener) {
+  constructor(call: ServerCall, listener: RingPipelineListener) {
     this.departure = new DrainRedirector(call.ringHost);
     this.#call = call;
     this.#listener = listener;

@@ -1,0 +1,48 @@
+/** The interface through which commands read and change the ACL users, and the errors of a rejected change. */
+import type { Catalog } from './catalog.ts';
+import type { Account } from './rights.ts';
+
+/**
+ * An `Account` remains the same object while its user exists. A change resolves with the names of the affected users
+ * once it is durable. If it rejects with a `RuleError`, `UsersError` or `DiskError`, nothing has changed.
+ */
+export interface UserStore {
+  readonly catalog: Catalog;
+  readonly aclFile: string | undefined;
+  readonly default: Account;
+  /** All accounts, sorted by user name. */
+  readonly accounts: readonly Account[];
+  /** Whether `default` is the only user, and needs no password. */
+  readonly isUnused: boolean;
+  /** The lines of ACL LIST. */
+  readonly lines: readonly string[];
+  /** Calls `watcher` after every change, whether it was made on this node or on a peer. */
+  watch(watcher: () => void): void;
+  find(name: string): Account | undefined;
+  /** Returns the account if the password is correct. An unknown name takes the same time as a wrong password. */
+  authenticate(name: string, password: Uint8Array): Account | undefined;
+  setUser(name: string, rules: readonly string[]): Promise<readonly string[]>;
+  deleteUsers(names: readonly string[]): Promise<readonly string[]>;
+  /** Replaces the users with those in the ACL file. */
+  load(): Promise<readonly string[]>;
+  /** Writes the users into the ACL file. */
+  save(): Promise<void>;
+}
+
+/** An error for an invalid ACL file or a rejected change to the ACL users. Its message suggests a fix. */
+export class UsersError extends Error {
+  override readonly name = 'UsersError';
+}
+
+export class RuleError extends Error {
+  override readonly name = 'RuleError';
+  /** The rejected word. It may contain a password. */
+  readonly rule: string;
+
+  constructor(rule: string, message: string) {
+    super(message);
+    this.rule = rule;
+  }
+}
+
+export const UNMATCHED_PARENTHESIS = 'Unmatched parenthesis in acl selector';

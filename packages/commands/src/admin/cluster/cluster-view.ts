@@ -1,0 +1,157 @@
+/**
+ * Describes key placement in Redis Cluster terms: the replies of CLUSTER SLOTS, SHARDS, NODES and INFO in a ring.
+ * `led-slots.ts` chooses the masters.
+ */
+import { isIpAddress } from '@torc/base/address';
+import type { SlotRange } from '@torc/node/admin/ring-api';
+import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
+import type { ReplyRenderer } from '../../render.ts';
+import { servedSlots, slotsOf } from '../../routing/slot-map.ts';
+import type { Session } from '../../session.ts';
+import { redisNodeId, type AdminRing } from '../admin-ring.ts';
+import { isNodeRedis } from './client-addresses.ts';
+
+const SLOTS = 16384;
+
+/**
+ * Builds the reply of CLUSTER SLOTS. The format cannot mark a node as down, so down replicas are omitted, as in Redis.
+ *
+ * For node-redis, the reply lists no replicas at all. Each Torc node is the master of some slots and a replica of
+ * others. With `useReplicas`, node-redis 6 and later reconnects whenever it sees a node in a different role, so it
+ * would never finish connecting.
+ */
+export function slotsReply(host: AdminRing, db: number, session: Session): ReplyRenderer {
+  const live = slotsOf(host, db).map((range) => ({
+    ...range,
+    replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
+  }));
+  const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
+  const maxNodes = isNodeRedis(session) ? 1 : Infinity;
+  return (reply) => {
+    reply.array(ranges.length);
+    for (const { from, to, replicas } of ranges) {
+      reply.value([from, to, ...replicas.slice(0, maxNodes).map((actor) => [...addressOf(host, actor), []])]);
+    }
+  };
+}
+
+/**
+ * Works around redis-py, which takes a node's role from the first slot range that lists the node, and runs SCAN only on
+ * masters. A node that is the master of a later range is therefore removed from the replica lists of the ranges before
+ * it. This is not needed with `--key-scope ring`, where a single master returns all keys.
+ */
+function withMastersFirst(ranges: readonly SlotRange[]): readonly SlotRange[] {
+  const unnamed = new Set(ranges.map(({ replicas }) => replicas[0]));
+  return ranges.map((range) => {
+    unnamed.delete(range.replicas[0]);
+    return { ...range, replicas: range.replicas.filter((actor) => !unnamed.has(actor)) };
+  });
+}
+
+/**
+ * Builds the reply of CLUSTER SHARDS. Slots that have the same replicas in the same order are reported as one shard.
+ */
+export function shardsReply(host: AdminRing, db: number): ReplyRenderer {
+  const byReplicas = new Map<string, SlotRange[]>();
+  for (const range of slotsOf(host, db)) {
+    const key = range.replicas.join();
+    byReplicas.set(key, [...(byReplicas.get(key) ?? []), range]);
+  }
+  return (reply) => {
+    reply.array(byReplicas.size);
+    for (const shard of byReplicas.values()) {
+      const nodes = (shard[0]?.replicas ?? []).map((actor, at) =>
+        shardNodeReply(
+          addressOf(host, actor),
+          at === 0 ? 'master' : 'replica',
+          host.ring.isDown(actor) ? 'fail' : 'online',
+          host.placeOf(host.ring.nameOf(actor))?.tlsPort,
+        ),
+      );
+      reply.value({ slots: shard.flatMap(({ from, to }) => [from, to]), nodes });
+    }
+  };
+}
+
+type Address = readonly [ip: string, port: number, id: string];
+
+function addressOf(host: AdminRing, actor: number): Address {
+  const node = host.ring.nameOf(actor);
+  const place = host.placeOf(node);
+  return [place?.host ?? '', place?.respPort ?? 0, redisNodeId(host.ring, node)];
+}
+
+/** As in Redis, `tls-port` and `hostname` are present only for a node that has them. */
+export function shardNodeReply([ip, port, id]: Address, role: string, health: string, tlsPort?: number): ReplyValue {
+  const tls = tlsPort === undefined ? {} : { 'tls-port': tlsPort };
+  const name = ip === '' || isIpAddress(ip) ? {} : { hostname: ip };
+  return { id, port, ...tls, ip, endpoint: ip, ...name, role, 'replication-offset': 0, health };
+}
+
+/**
+ * The reply of CLUSTER NODES. A node is the master of the slots for which it is the first replica. A node without such
+ * slots is shown as a replica of the master with which it shares the most slots.
+ */
+export function clusterNodesText(host: AdminRing, db: number): string {
+  const { ring } = host;
+  const ranges = slotsOf(host, db);
+  const lines = ring.members.map(({ actor, id }) => {
+    const place = host.placeOf(id);
+    const master = masterOf(ranges, actor);
+    const role = master === undefined ? 'master' : 'slave';
+    const flags = [...(actor === ring.actor ? ['myself'] : []), role, ...(ring.isDown(actor) ? ['fail'] : [])];
+    const masterId = master === undefined ? '-' : redisNodeId(ring, ring.nameOf(master));
+    const mine = ranges.filter(({ replicas }) => replicas[0] === actor);
+    const slotTexts = mine.map(({ from, to }) => (from === to ? `${from}` : `${from}-${to}`));
+    const address = `${place?.host ?? ''}:${place?.respPort ?? 0}@${place?.peerPort ?? 0}`;
+    const state = ring.isDown(actor) ? 'disconnected' : 'connected';
+    return [redisNodeId(ring, id), address, flags.join(), masterId, 0, 0, ring.epoch, state, ...slotTexts].join(' ');
+  });
+  return `${lines.join('\n')}\n`;
+}
+
+/**
+ * Chooses the master to report for node `actor` in CLUSTER NODES: the master of the largest number of slots that the
+ * node replicates. Returns `undefined` if the node is itself the master of any slot.
+ */
+function masterOf(ranges: readonly SlotRange[], actor: number): number | undefined {
+  const slots = new Map<number, number>();
+  for (const { from, replicas, to } of ranges) {
+    const [first] = replicas;
+    if (first === actor) return undefined;
+    if (first !== undefined && replicas.includes(actor)) slots.set(first, (slots.get(first) ?? 0) + to - from + 1);
+  }
+  return [...slots].toSorted(([, a], [, b]) => b - a)[0]?.[0];
+}
+
+/** The cluster fields of CLUSTER INFO and INFO. */
+export function clusterInfoFields(host: AdminRing, db: number): Readonly<Record<string, string | number>> {
+  const { ring } = host;
+  const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
+  const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
+  const served = servedSlots(host, db);
+  // The ioredis client does not connect while `cluster_state` is `fail`. Report `ok` as long as GET and SET work on all
+  // slots, even if some slots are served without a majority of their replicas.
+  const isCovered = ring.slots(db).every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
+  const isOk = served === SLOTS || (ring.servesWithoutMajority && isCovered);
+  return {
+    cluster_enabled: 1,
+    cluster_state: isOk ? 'ok' : 'fail',
+    cluster_slots_assigned: assigned,
+    cluster_slots_ok: served,
+    cluster_slots_pfail: assigned - served,
+    cluster_slots_fail: 0,
+    cluster_known_nodes: ring.members.length,
+    cluster_size: ring.members.length,
+    cluster_current_epoch: ring.epoch,
+    cluster_my_epoch: ring.epoch,
+    torc_nodes_up: up,
+    torc_cluster_id: ring.clusterId,
+  };
+}
+
+export function clusterInfoText(host: AdminRing, db: number): string {
+  return Object.entries(clusterInfoFields(host, db))
+    .map(([name, value]) => `${name}:${value}\r\n`)
+    .join('');
+}

@@ -1,0 +1,267 @@
+/**
+ * Command statistics: calls, failures, latency histograms, errors by code, the slow log and the latency monitor. This
+ * class also counts down to the next command that is sampled for hot key detection. Execution time excludes waiting for
+ * the disk.
+ */
+import { DurationHistogram } from '@torc/base/duration-histogram';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Call, CallObserver } from '../../call.ts';
+import type { CallerSnapshot, Command } from '../../command.ts';
+import { CommandSampler, type FinishSample } from '../heat/command-sampler.ts';
+import { LatencyEvents } from './latency-events.ts';
+import { SlowLog, withoutSecrets } from './slow-log.ts';
+
+/** Maximum number of distinct error codes counted. Torc itself uses only a few, but scripts can return any. */
+const MAX_ERROR_CODES = 128;
+
+/**
+ * Maximum number of consecutive calls of one fast command that share a single time measurement. Sharing saves clock
+ * reads, each of which costs a tenth as much as a GET. If the slow log threshold is below `SHARED_FROM_US`, every call
+ * is timed separately.
+ */
+const SHARED_CALLS = 16;
+const SHARED_FROM_US = 1000;
+
+const DASH = 0x2d;
+const SPACE = 0x20;
+
+export class CommandCounts extends DurationHistogram {
+  calls = 0;
+  failed = 0;
+  rejected = 0;
+}
+
+export class CommandStats implements CallObserver {
+  readonly slowLog: SlowLog = new SlowLog();
+  readonly latency: LatencyEvents = new LatencyEvents();
+  readonly sampler: CommandSampler;
+  /** The number of key lookups by read commands that found the key. `keyspaceMisses` counts those that did not. */
+  keyspaceHits = 0;
+  keyspaceMisses = 0;
+  /** All error replies, including those whose code is not in `errors`. */
+  errorReplies = 0;
+  /** The values that the totals of INFO had at the last CONFIG RESETSTAT. The totals themselves never go down. */
+  totalsAtReset: Readonly<Record<string, number>> = {};
+  #counts = new Map<Command, CommandCounts>();
+  readonly #errors = new Map<string, number>();
+  readonly #nowMs: () => number;
+  readonly #wallMs: () => number;
+  #markMs = 0;
+  #lastCommand: Command | undefined;
+  #last = new CommandCounts();
+  /** Whether the last command is of a kind that always runs quickly. */
+  #isQuick = false;
+  /**
+   * Consecutive calls of the same fast command are timed together. This is the number of such calls that have run but
+   * whose time has not been recorded yet.
+   */
+  #untimedCalls = 0;
+  #untilSample = 1;
+
+  constructor(clock: Clock, wallMs: () => number) {
+    this.sampler = new CommandSampler(clock);
+    this.#nowMs = () => clock.monotonicMs();
+    this.#wallMs = wallMs;
+  }
+
+  get counts(): ReadonlyMap<Command, CommandCounts> {
+    return this.#counts;
+  }
+
+  get errors(): ReadonlyMap<string, number> {
+    return this.#errors;
+  }
+
+  reset(): void {
+    this.#recordElapsed();
+    this.#lastCommand = undefined;
+    this.#counts = new Map();
+    this.#errors.clear();
+    this.errorReplies = 0;
+    this.keyspaceHits = 0;
+    this.keyspaceMisses = 0;
+  }
+
+  /** Starts timing the next command. Returns the current monotonic time in ms. */
+  mark(): number {
+    if (this.#untimedCalls > 0) this.#recordElapsed();
+    else this.#markMs = this.#nowMs();
+    return this.#markMs;
+  }
+
+  /**
+   * Called when no further command is ready to run. Consecutive fast commands share one time measurement; this ends the
+   * current measurement and records it.
+   */
+  pause(): void {
+    if (this.#untimedCalls > 0) this.#recordElapsed();
+  }
+
+  ran(command: Command, call: Call): void {
+    const { replyBegin: begin } = call;
+    const { bytes: reply, end } = call.reply;
+    if (command !== this.#lastCommand) {
+      if (this.#untimedCalls > 0) this.#recordElapsed();
+      this.#lastCommand = command;
+      this.#last = this.#countsOf(command);
+      this.#isQuick = command.isQuick;
+    }
+    const counts = this.#last;
+    counts.calls += 1;
+    if (end > begin && reply[begin] === DASH) {
+      counts.failed += 1;
+      this.#countError(reply, begin);
+    }
+    this.#untimedCalls += 1;
+    this.#untilSample -= 1;
+    if (this.#untimedCalls < SHARED_CALLS && this.#untilSample > 0 && this.#mayShareTiming()) return;
+    const tookUs = this.#recordElapsed();
+    this.#recordIfSlow(command, tookUs, call);
+    if (this.#untilSample > 0) return;
+    this.#sample(command, call)(tookUs, end - begin, call.waitBatch);
+    // Do not charge the sampling time to the next command.
+    this.#markMs = this.#nowMs();
+  }
+
+  /** Counts a command that a script has called. Its time and its error count as the script's. */
+  ranInScript(command: Command, { reply }: Call): void {
+    const counts = this.#countsOf(command);
+    counts.calls += 1;
+    if (reply.bytes[0] === DASH) counts.failed += 1;
+  }
+
+  /**
+   * Counts a command that is routed to its partition leader instead of being executed directly. If the command is
+   * chosen as a sample for hot key detection, returns a function that must be called when its reply is ready.
+   */
+  countRouted(command: Command, call: Call): FinishSample | undefined {
+    this.#untilSample -= 1;
+    return this.#untilSample > 0 ? undefined : this.#sample(command, call);
+  }
+
+  /**
+   * Samples the next command for hot key detection. Call it when the sampling mode has changed, so that the change
+   * takes effect at once.
+   */
+  sampleNext(): void {
+    this.#untilSample = 1;
+  }
+
+  #sample(command: Command, call: Call): FinishSample {
+    const end = this.sampler.sample(command, call);
+    this.#untilSample = this.sampler.gap;
+    return end;
+  }
+
+  /** Records a slow command in the slow log and the latency monitor. */
+  #recordIfSlow(command: Command, tookUs: number, caller: CallerSnapshot): void {
+    if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !skipsSlowLog(command)) {
+      const { args, session } = caller;
+      this.slowLog.add({
+        args: withoutSecrets(command, args),
+        name: session.name,
+        address: session.address(),
+        tookUs,
+        wallMs: this.#wallMs(),
+      });
+    }
+    if (tookUs >= this.latency.thresholdMs * 1000 && this.latency.thresholdMs > 0) {
+      this.latency.add('command', Math.round(tookUs / 1000), this.#wallMs());
+    }
+  }
+
+  /**
+   * Records a command that completed asynchronously through the ring. Its duration is the total time until the reply.
+   * `begin` is the reply's offset in `reply`.
+   */
+  answered(command: Command, beganMs: number, reply: Uint8Array, begin: number, end: number): void {
+    this.#count(command, Math.max(0, (this.#nowMs() - beganMs) * 1000), reply, begin, end);
+  }
+
+  /** Records a forwarded command. `tookUs` is its execution time on the leader. */
+  forwarded(
+    command: Command,
+    tookUs: number,
+    reply: Uint8Array,
+    begin: number,
+    end: number,
+    caller: CallerSnapshot,
+  ): void {
+    this.#count(command, tookUs, reply, begin, end);
+    this.#recordIfSlow(command, tookUs, caller);
+  }
+
+  #count(command: Command, tookUs: number, reply: Uint8Array, begin: number, end: number): void {
+    const counts = this.#countsOf(command);
+    counts.calls += 1;
+    counts.observe(tookUs);
+    if (end === begin || reply[begin] !== DASH) return;
+    counts.failed += 1;
+    this.#countError(reply, begin);
+  }
+
+  /**
+   * Whether consecutive quick commands may be timed together. False if the slow log or the latency monitor needs the
+   * duration of each one.
+   */
+  #mayShareTiming(): boolean {
+    return this.#isQuick && this.slowLog.thresholdUs >= SHARED_FROM_US && this.latency.thresholdMs === 0;
+  }
+
+  /**
+   * Reads the clock, and records the elapsed time for the command calls that ran since the previous reading. Each call
+   * gets an equal share. Returns the elapsed time in µs.
+   */
+  #recordElapsed(): number {
+    const nowMs = this.#nowMs();
+    const tookUs = Math.max(0, (nowMs - this.#markMs) * 1000);
+    this.#markMs = nowMs;
+    const calls = this.#untimedCalls;
+    if (calls === 0) return tookUs;
+    this.#untimedCalls = 0;
+    this.#last.observe(tookUs / calls, calls);
+    return tookUs;
+  }
+
+  /** Records a command that was rejected before it ran. */
+  rejected(command: Command | undefined, call: Call): void {
+    if (command !== undefined) this.#countsOf(command).rejected += 1;
+    this.#countError(call.reply.bytes, call.replyBegin);
+  }
+
+  /** Records calls that were rejected because they waited too long. */
+  overloaded(command: Command, calls: number): void {
+    const code = command.runsQueue === true ? 'EXECABORT' : 'OVERLOADED';
+    this.#countsOf(command).rejected += calls;
+    this.errorReplies += calls;
+    this.#errors.set(code, (this.#errors.get(code) ?? 0) + calls);
+  }
+
+  #countsOf(command: Command): CommandCounts {
+    let counts = this.#counts.get(command);
+    if (counts === undefined) {
+      counts = new CommandCounts();
+      this.#counts.set(command, counts);
+    }
+    return counts;
+  }
+
+  #countError(reply: Uint8Array, begin: number): void {
+    this.errorReplies += 1;
+    let code = '';
+    for (let at = begin + 1; at < reply.length && (reply[at] as number) > SPACE; at += 1) {
+      code += String.fromCharCode(reply[at] as number);
+    }
+    const count = this.#errors.get(code);
+    if (count === undefined && this.#errors.size >= MAX_ERROR_CODES) return;
+    this.#errors.set(code, (count ?? 0) + 1);
+  }
+}
+
+/**
+ * Whether the command is excluded from the slow log. A command is excluded if its arguments may contain a secret, or if
+ * it only runs other commands.
+ */
+function skipsSlowLog({ flags }: Command): boolean {
+  return flags.includes('skip_slowlog');
+}

@@ -1,0 +1,283 @@
+/** The sections of INFO. Fields use Redis's names where an equivalent exists. Torc's own fields are under `# Torc`. */
+import type { NodeStats, TorcNode } from '@torc/node/node';
+import { REDIS_VERSION } from '../../scripting/lua/redis-library.ts';
+import type { AdminRing } from '../admin-ring.ts';
+import type { AdminCall, AdminServer } from '../admin-server.ts';
+import { clusterInfoFields } from '../cluster/cluster-view.ts';
+import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
+import { type ServerMode, serverMode } from '../server-mode.ts';
+import type { CommandCounts } from './command-stats.ts';
+
+export interface InfoSection {
+  readonly title: string;
+  /** Whether INFO omits this section by default. It is then shown only when requested by name or with `INFO all`. */
+  readonly isExtra?: boolean;
+  readonly fields: Readonly<Record<string, string | number>>;
+}
+
+/** The sections that the Sentinel port shares with the client port. */
+const SENTINEL_SECTIONS: readonly string[] = ['Server', 'Clients', 'Stats', 'CPU'];
+
+export function infoSections(call: AdminCall): readonly InfoSection[] {
+  const mode = serverMode(call);
+  const sections = nodeSections(call, mode);
+  if (mode !== 'sentinel') return sections;
+  const shared = sections.filter(({ title }) => SENTINEL_SECTIONS.includes(title));
+  return [...shared, { title: 'Sentinel', fields: sentinelInfo(sentinelView(call)) }];
+}
+
+function nodeSections({ node, server: info, ringHost: host }: AdminCall, mode: ServerMode): readonly InfoSection[] {
+  const figures = node.figures();
+  const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
+  const cpu = info.cpuSeconds();
+  const { os, archBits } = info.platform();
+  return [
+    {
+      title: 'Server',
+      fields: {
+        redis_version: REDIS_VERSION,
+        torc_version: info.version,
+        redis_mode: mode,
+        os,
+        arch_bits: archBits,
+        process_id: info.processId(),
+        run_id: info.runId,
+        tcp_port: info.port,
+        server_time_usec: node.wallMs() * 1000,
+        uptime_in_seconds: uptimeSeconds,
+        uptime_in_days: Math.floor(uptimeSeconds / 86400),
+      },
+    },
+    {
+      title: 'Clients',
+      fields: clientFields(info),
+    },
+    { title: 'Memory', fields: memoryFields(info, figures) },
+    {
+      title: 'Persistence',
+      fields: {
+        loading: 0,
+        aof_enabled: 1,
+        aof_last_write_status: figures.engine.diskFull ? 'err' : 'ok',
+        aof_current_size: figures.engine.logBytes,
+        rdb_changes_since_last_save: info.saves.changesSinceLast,
+        rdb_bgsave_in_progress: info.saves.isRunning ? 1 : 0,
+        rdb_last_save_time: Math.floor(info.saves.lastMs / 1000),
+        rdb_last_bgsave_status: info.saves.lastSucceeded ? 'ok' : 'err',
+      },
+    },
+    { title: 'Stats', fields: statsFields(info) },
+    { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
+    { title: 'CPU', fields: { used_cpu_sys: cpu.system.toFixed(3), used_cpu_user: cpu.user.toFixed(3) } },
+    { title: 'Modules', fields: {} },
+    { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
+    { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
+    { title: 'Errorstats', fields: errorStats(info) },
+    { title: 'Cluster', fields: host && mode === 'cluster' ? clusterInfoFields(host, 0) : { cluster_enabled: 0 } },
+    { title: 'Keyspace', fields: keyspace(node, figures.keysByDb) },
+    torcSection(node, figures, info, host),
+  ];
+}
+
+/** The bytes of keys and values in memtables and caches. */
+export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: NodeStats): number {
+  return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
+}
+
+function clientFields(info: AdminServer): InfoSection['fields'] {
+  const paused = info.pauses.isOn ? info.clients().filter(({ session }) => session.isPaused).length : 0;
+  return {
+    connected_clients: info.connections(),
+    maxclients: info.maxConnections,
+    blocked_clients: info.blockedClients + paused,
+    pubsub_clients: info.node.broker.subscriptions.subscribers,
+  };
+}
+
+function memoryFields(info: AdminServer, figures: NodeStats): InfoSection['fields'] {
+  const usedBytes = info.usedBytes();
+  const { cache, libraries } = info.scripts;
+  return {
+    used_memory: usedBytes,
+    used_memory_human: humanSize(usedBytes),
+    used_memory_peak: info.peakUsedBytes(),
+    used_memory_peak_human: humanSize(info.peakUsedBytes()),
+    used_memory_rss: info.residentBytes(),
+    used_memory_dataset: dataInMemoryBytes(figures),
+    mem_clients_normal: info.inputMemory.bytes + info.outputMemory.bytes + info.inboxes.bytes,
+    used_memory_scripts: cache.sizeBytes,
+    number_of_cached_scripts: cache.count,
+    number_of_functions: libraries.all.reduce((sum, { functions }) => sum + functions.length, 0),
+    number_of_libraries: libraries.all.length,
+    maxmemory: 0,
+    maxmemory_human: humanSize(0),
+    maxmemory_policy: 'noeviction',
+  };
+}
+
+/** Formats a size as Redis does: `1.50M`. */
+function humanSize(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
+  return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'KMGT'.charAt(power - 1)}`;
+}
+
+/** The fields that count from the start of the node, and that INFO shows since the last CONFIG RESETSTAT. */
+export function resettableTotals(info: AdminServer): Record<string, number> {
+  return {
+    total_connections_received: info.totalConnections,
+    total_commands_processed: info.totalCommands,
+    total_net_input_bytes: info.traffic.inputBytes,
+    total_net_output_bytes: info.traffic.outputBytes,
+    rejected_connections: info.refusedConnections,
+    expired_keys: info.node.figures().expiredKeys,
+    client_output_buffer_limit_disconnections: info.inboxes.evictions,
+    evicted_clients: info.inputMemory.evictions + info.outputMemory.evictions,
+  };
+}
+
+function statsFields(info: AdminServer): InfoSection['fields'] {
+  const { errorReplies, totalsAtReset } = info.stats;
+  const denied = info.access.log.totals;
+  const topics = info.node.broker.subscriptions.localTopics;
+  const totals = Object.entries(resettableTotals(info)).map(
+    ([name, total]) => [name, total - (totalsAtReset[name] ?? 0)] as const,
+  );
+  return {
+    ...Object.fromEntries(totals),
+    total_error_replies: errorReplies,
+    evicted_keys: 0,
+    keyspace_hits: info.stats.keyspaceHits,
+    keyspace_misses: info.stats.keyspaceMisses,
+    pubsub_channels: topics.channel,
+    pubsub_patterns: topics.pattern,
+    pubsubshard_channels: topics.shard,
+    acl_access_denied_auth: denied.auth,
+    acl_access_denied_cmd: denied.command,
+    acl_access_denied_key: denied.key,
+    acl_access_denied_channel: denied.channel,
+    acl_access_denied_db: denied.database,
+  };
+}
+
+function commandStats({ stats }: AdminServer): Record<string, string> {
+  const fields: Record<string, string> = {};
+  for (const [{ name }, { calls, timeUs, failed, rejected }] of stats.counts) {
+    const perCall = calls === 0 ? 0 : timeUs / calls;
+    fields[`cmdstat_${name}`] =
+      `calls=${calls},usec=${Math.round(timeUs)},usec_per_call=${perCall.toFixed(2)},rejected_calls=${rejected},failed_calls=${failed}`;
+  }
+  return fields;
+}
+
+/** The percentiles are upper bounds in microseconds, taken from the histogram buckets. */
+function latencyStats({ stats }: AdminServer): Record<string, string> {
+  const fields: Record<string, string> = {};
+  for (const [{ name }, counts] of stats.counts) {
+    if (counts.calls === 0) continue;
+    const shares = [50, 99, 99.9].map((percent) => `p${percent}=${percentileUs(counts, percent)}`);
+    fields[`latency_percentiles_usec_${name}`] = shares.join(',');
+  }
+  return fields;
+}
+
+function percentileUs({ calls, histogram }: CommandCounts, percent: number): number {
+  let sum = 0;
+  for (let i = 0; i < histogram.length; i += 1) {
+    sum += histogram[i] as number;
+    if (sum >= (calls * percent) / 100) return 2 ** i;
+  }
+  return 2 ** histogram.length;
+}
+
+function errorStats({ stats }: AdminServer): Record<string, string> {
+  return Object.fromEntries([...stats.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]));
+}
+
+/** The fields that Redis does not have. */
+function torcSection(
+  node: TorcNode,
+  { engine }: NodeStats,
+  info: AdminServer,
+  host: AdminRing | undefined,
+): InfoSection {
+  return {
+    title: 'Torc',
+    fields: {
+      torc_boot: node.identity.boot,
+      torc_actor: node.identity.actor,
+      torc_durable_batch: node.engine.durableBatch,
+      torc_sync_p99_ms: engine.syncP99Ms.toFixed(3),
+      torc_read_p99_ms: engine.readP99Ms.toFixed(3),
+      torc_memory_budget_bytes: engine.memoryBytes,
+      torc_memtable_used_bytes: engine.memtableUsedBytes,
+      torc_memtable_held_bytes: engine.memtableHeldBytes,
+      torc_frozen_memtables: engine.frozenMemtables,
+      torc_runs: engine.runs,
+      torc_tables: engine.tables,
+      torc_table_bytes: engine.tableBytes,
+      torc_log_written_bytes: engine.logBytes,
+      torc_flushed_bytes: engine.flushedBytes,
+      torc_compaction_steps: engine.compactionSteps,
+      torc_compacted_bytes: engine.compactedOutBytes,
+      torc_block_cache_bytes: engine.memory.blockCacheBytes,
+      torc_block_cache_hits: engine.blockCacheHits,
+      torc_block_cache_misses: engine.blockCacheMisses,
+      torc_record_cache_bytes: engine.memory.recordCacheBytes,
+      torc_record_cache_hits: engine.recordCacheHits,
+      torc_record_cache_misses: engine.recordCacheMisses,
+      torc_block_reads: engine.blockReads,
+      torc_damaged_ranges: engine.damagedRanges,
+      torc_disk_full: engine.diskFull ? 1 : 0,
+      torc_unfinished_input_bytes: info.inputMemory.bytes,
+      torc_unfinished_input_cut: info.inputMemory.evictions,
+      torc_unsent_reply_bytes: info.outputMemory.bytes,
+      torc_unsent_reply_cut: info.outputMemory.evictions,
+      torc_protocol_errors: info.protocolErrors,
+      torc_connections_waiting: info.waitingConnections(),
+      ...pubsubFields(info),
+      ...tlsFields(info),
+      ...(host === undefined ? {} : ringFields(host)),
+    },
+  };
+}
+
+function pubsubFields({ inboxes, node: { broker } }: AdminServer): InfoSection['fields'] {
+  return {
+    torc_pubsub_published: broker.counts.published,
+    torc_pubsub_delivered: broker.counts.delivered,
+    torc_pubsub_dropped_for_peers: broker.counts.droppedForPeers,
+    torc_pubsub_dropped_from_peers: broker.counts.droppedFromPeers,
+    torc_pubsub_dropped_events: broker.counts.droppedEvents,
+    torc_pubsub_unread_bytes: inboxes.bytes,
+  };
+}
+
+function tlsFields(info: AdminServer): InfoSection['fields'] {
+  const days = info.certificateDays();
+  if (days === undefined) return {};
+  return {
+    torc_tls_port: info.tlsPort ?? 0,
+    torc_tls_handshakes_failed: info.failedHandshakes(),
+    torc_tls_certificate_days: days.certificateDays,
+    ...(days.authorityDays !== undefined && { torc_tls_authority_days: days.authorityDays }),
+  };
+}
+
+function ringFields({ ring }: AdminRing): InfoSection['fields'] {
+  return {
+    torc_cluster_id: ring.clusterId,
+    torc_node: ring.nameOf(ring.actor),
+    torc_epoch: ring.epoch,
+    torc_members: ring.members.length,
+    torc_members_up: ring.members.filter(({ actor }) => !ring.isDown(actor)).length,
+  };
+}
+
+function keyspace(node: TorcNode, keysByDb: ReadonlyMap<number, number>): Record<string, string> {
+  const fields: Record<string, string> = {};
+  for (const [db, keys] of keysByDb) {
+    const { expiring, averageTtlMs } = node.expiryCensus.of(db);
+    if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=${expiring},avg_ttl=${averageTtlMs}`;
+  }
+  return fields;
+}

@@ -1,0 +1,78 @@
+/** TORC.DB: the server side of `torc db`. */
+import { LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
+import { SYNTAX_ERROR } from '../../args.ts';
+import { RING_ONLY_ERROR } from '../../errors.ts';
+import { renderError, type ReplyRenderer } from '../../render.ts';
+import type { AdminCall, AdminContainer } from '../admin-server.ts';
+import { databasesIn } from './database-list.ts';
+import { jsonOrRefusalReply } from './json-reply.ts';
+
+/** Maximum length of a list of databases. */
+const MAX_CHARS = 100;
+
+export const torcDb: AdminContainer = {
+  name: 'torc.db',
+  since: '0.2.0',
+  helpSince: '0.2.0',
+  summary: 'Lists the databases and changes their layout; used by torc db.',
+  shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
+  subcommands: {
+    list: {
+      summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
+      run: ({ node, reply }) => jsonOrRefusalReply(standaloneDatabases(node))(reply),
+      async onRing({ node }, ring) {
+        await node.member?.uses.readMajority();
+        return jsonOrRefusalReply(await ring.databases.list());
+      },
+    },
+    clearuses: {
+      since: '0.3.0',
+      summary:
+        'Discards the recorded uses that sharding would affect, in databases such as 3 or 1-15, and returns all databases as JSON.',
+      syntax: 'databases',
+      comesAfterAll: true,
+      begin: (call) => withDatabases(call, (databases) => clearUses(call, databases)),
+      run: ({ reply, result }) => (result as ReplyRenderer)(reply),
+    },
+    layout: {
+      summary: 'Starts to change the layout of databases, such as 3 or 1-15, and returns all databases as JSON.',
+      syntax: 'databases <SHARDED | UNSHARDED>',
+      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+      async onRing(call, ring) {
+        const layout = LAYOUTS.find((word) => call.isWord(3, word));
+        if (layout === undefined) return renderError(SYNTAX_ERROR);
+        return withDatabases(call, async (databases) =>
+          jsonOrRefusalReply(await ring.databases.setLayout(databases, layout)),
+        );
+      },
+    },
+    cancel: {
+      since: '0.3.0',
+      summary: 'Cancels the layout changes of databases, such as 3 or 1-15, and returns all databases as JSON.',
+      syntax: 'databases',
+      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+      onRing: (call, ring) =>
+        withDatabases(call, async (databases) => jsonOrRefusalReply(await ring.databases.cancel(databases))),
+    },
+  },
+};
+
+/** Passes the call's list of databases to `work`, or answers with an error if it is invalid. */
+async function withDatabases(
+  call: AdminCall,
+  work: (databases: readonly number[]) => Promise<ReplyRenderer>,
+): Promise<ReplyRenderer> {
+  const databases = databasesIn(call.text(2, MAX_CHARS));
+  return typeof databases === 'string' ? renderError(`ERR ${databases}`) : work(databases);
+}
+
+async function clearUses({ node, ringHost }: AdminCall, databases: readonly number[]): Promise<ReplyRenderer> {
+  const { member, uses } = node;
+  // The clearing must be dated after the entries of members whose clocks are ahead.
+  await member?.uses.exchangeWithAll();
+  await uses.clear(databases);
+  const isStored = (await member?.uses.exchangeWithAll()) ?? true;
+  if (isStored) return jsonOrRefusalReply((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
+  const message = 'the record was cleared on too few members: the others follow when they can be reached';
+  return jsonOrRefusalReply({ refused: 'unavailable', message });
+}

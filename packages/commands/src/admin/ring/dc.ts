@@ -1,0 +1,69 @@
+/** TORC.DC and TORC.QUIESCE: the server side of `torc dc` and `torc quiesce`. */
+import { DC_ACTIONS } from '@torc/node/admin/dc-api';
+import { MAX_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
+import { RING_ONLY_ERROR } from '../../errors.ts';
+import { renderError } from '../../render.ts';
+import type { AdminContainer, AdminRow, AdminSubcommand } from '../admin-server.ts';
+import { withDurationEstimate } from './duration-estimate.ts';
+import { jsonOrRefusalReply } from './json-reply.ts';
+
+/** Maximum length of an argument. It is long enough for any node or data centre name. */
+const MAX_CHARS = 300;
+
+export const torcDc: AdminContainer = {
+  name: 'torc.dc',
+  since: '0.1.0',
+  helpSince: '0.1.0',
+  summary: 'Takes data centres out of service and restores them; used by torc dc.',
+  shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
+  subcommands: {
+    list: {
+      summary: 'Returns the data centres with their states, as JSON.',
+      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+      onRing: (_, ring) => Promise.resolve(jsonOrRefusalReply(ring.dcs.list())),
+    },
+    plan: actionSubcommand('plan', 'Returns the effects of a data centre operation as JSON, without applying it.'),
+    apply: actionSubcommand(
+      'apply',
+      'Takes a data centre out of service (evacuate or fence) or restores it, and returns the change as JSON.',
+    ),
+  },
+};
+
+export const torcQuiesce: AdminRow = {
+  name: 'torc.quiesce',
+  flags: ['admin', 'stale', 'no_multi'],
+  since: '0.1.0',
+  summary:
+    'Stops a member from leading partitions for the given time (0 cancels), and returns as JSON whether the member can be stopped safely.',
+  complexity: 'O(P) with P partitions',
+  syntax: 'node [milliseconds:integer]',
+  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+  async onRing(call, ring) {
+    if (call.args.count > 3) return renderError(SYNTAX_ERROR);
+    const node = call.text(1, MAX_CHARS);
+    if (call.args.count === 2) return jsonOrRefusalReply(await ring.quiesce.status(node));
+    const forMs = call.integer(2) ?? -1;
+    if (forMs < 0 || forMs > MAX_QUIESCE_MS) return renderError(NOT_AN_INTEGER);
+    return jsonOrRefusalReply(await ring.quiesce.set(node, forMs));
+  },
+};
+
+function actionSubcommand(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
+  return {
+    summary,
+    syntax: '<EVACUATE | FENCE | FAILBACK> dc [ACCEPTLOSS]',
+    run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+    async onRing(call, ring) {
+      const { count } = call.args;
+      const action = DC_ACTIONS.find((word) => call.isWord(2, word));
+      const acceptsLoss = count === 5 && action === 'fence' && call.isWord(4, 'acceptloss');
+      if (action === undefined || (count > 4 && !acceptsLoss)) return renderError(SYNTAX_ERROR);
+      const request = { action, dc: call.text(3, MAX_CHARS) };
+      if (verb === 'apply') return jsonOrRefusalReply(await ring.dcs.apply(request, acceptsLoss));
+      const plan = await ring.dcs.plan(request);
+      return jsonOrRefusalReply('refused' in plan ? plan : withDurationEstimate(plan, ring.growth.list()));
+    },
+  };
+}

@@ -1,0 +1,29 @@
+/** Estimates how long the replica moves of a planned change will take. */
+import type { ChangePlan, ChangeStatus } from '@torc/node/admin/change-results';
+
+export interface PlanWithEstimate extends ChangePlan {
+  /** Estimated duration of the replica moves. */
+  readonly estimatedMs: number;
+}
+
+/** The transfer rate assumed until the ring has measured its own. */
+const ASSUMED_BYTES_PER_MS: number = (32 * 1024 * 1024) / 1000;
+/**
+ * The estimated time that each replica move adds to a membership change, apart from the data transfer. A move waits for
+ * three consensus steps and a leader election. This value is lower than the duration of a single move, because sixteen
+ * moves run in parallel.
+ */
+const MS_PER_REPLICA = 40;
+/**
+ * Only a membership change that moved at least this much data is used to measure the transfer rate. Smaller ones are
+ * dominated by fixed costs.
+ */
+const MIN_MEASURED_BYTES: number = 256 * 1024 * 1024;
+
+/** Adds a duration estimate, based on the transfer rate of the last large completed change. */
+export function withDurationEstimate(plan: ChangePlan, past: readonly ChangeStatus[]): PlanWithEstimate {
+  const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= MIN_MEASURED_BYTES);
+  const tookMs = last === undefined ? 0 : (last.endedMs ?? 0) - last.beganMs;
+  const bytesPerMs = last !== undefined && tookMs > 0 ? last.bytes / tookMs : ASSUMED_BYTES_PER_MS;
+  return { ...plan, estimatedMs: Math.round(Math.max(plan.bytes / bytesPerMs, plan.replicas * MS_PER_REPLICA)) };
+}

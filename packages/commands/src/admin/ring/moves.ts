@@ -1,0 +1,10 @@
+/** TORC.MOVES: the server side of `torc moves`. */
+import type { AdminRow } from '../admin-server.ts';
+
+export const torcMoves: AdminRow = {
+  name: 'torc.moves',
+  flags: ['stale'],
+  since: '0.1.0',
+  summary: 'Returns current and recent membership changes with their logs, as JSON.',
+  run: ({ reply, ringHost }) => reply.verbatim(JSON.stringify(ringHost?.ring.growth.list() ?? [])),
+};

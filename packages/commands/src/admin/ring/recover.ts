@@ -1,0 +1,32 @@
+/** TORC.RECOVER: the server side of `torc recover`. */
+import { parseRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
+import { RING_ONLY_ERROR } from '../../errors.ts';
+import type { AdminRow } from '../admin-server.ts';
+
+/**
+ * Maximum length of an argument of TORC.RECOVER. It is long enough for a list of all partitions of the largest possible
+ * ring.
+ */
+const MAX_CHARS = 100_000;
+
+export const torcRecover: AdminRow = {
+  name: 'torc.recover',
+  flags: ['admin', 'stale'],
+  since: '0.1.0',
+  summary:
+    "Used by torc recover. Reports this node's replicas as JSON, or makes partitions available again, accepting that writes may be lost.",
+  complexity: 'O(P) with P partitions',
+  syntax: '[step class partitions]',
+  run(call): void {
+    const { args, ringHost: host, reply } = call;
+    const recovery = host?.ring.recovery;
+    if (recovery === undefined) return call.reply.error(RING_ONLY_ERROR);
+    if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
+    const step = args.count === 4 ? parseRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
+    const list = step === undefined ? '' : call.text(3, MAX_CHARS);
+    if (step === undefined || list.length >= MAX_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {
+      return reply.error('ERR syntax error');
+    }
+    reply.integer(recovery.recover(step, call.text(2, MAX_CHARS), list.split(',').map(Number)));
+  },
+};

@@ -1,0 +1,77 @@
+/**
+ * SENTINEL: the queries with which clients find a master. Every node answers them for the ring, and a standalone node
+ * for itself. Failover is automatic, so the subcommands that configure a Sentinel do not exist.
+ */
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { AdminCall, AdminContainer, AdminSubcommand } from '../admin-server.ts';
+import { masterFields, replicaFields, sentinelFields, type SentinelView, sentinelView } from './sentinel-view.ts';
+
+const replicas: AdminSubcommand = {
+  since: '5.0.0',
+  summary: 'Describes the members other than the master.',
+  complexity: 'O(N)',
+  ...aboutMaster((view, reply) => reply.value(view.replicas.map((replica) => replicaFields(replica, view)))),
+};
+
+export const sentinel: AdminContainer = {
+  name: 'sentinel',
+  since: '2.8.4',
+  summary: 'Describes the ring in the format that Redis Sentinel clients expect.',
+  helpSince: '6.2.0',
+  shared: { flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi'], needsConnection: true },
+  subcommands: {
+    ckquorum: {
+      summary: 'Checks that a majority of the members is up.',
+      ...aboutMaster(({ sentinels, quorum }, reply) => {
+        const usable = 1 + sentinels.filter(({ isDown }) => !isDown).length;
+        if (usable < quorum) reply.error(`NOQUORUM ${usable} usable Sentinels, but the quorum is ${quorum}`);
+        else reply.status(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`);
+      }),
+    },
+    'get-master-addr-by-name': {
+      summary: 'Returns the host and port of a live node, preferably the leader of database 0.',
+      syntax: 'master-name',
+      run(call): void {
+        if (!namesMaster(call)) return call.reply.nullArray();
+        const { host, port } = sentinelView(call).master;
+        call.reply.value([host, String(port)]);
+      },
+    },
+    master: {
+      summary: 'Describes the node that clients should use.',
+      ...aboutMaster((view, reply) => reply.value(masterFields(view))),
+    },
+    masters: {
+      summary: 'Like SENTINEL MASTER, as a list with one entry.',
+      run: (call) => call.reply.value([masterFields(sentinelView(call))]),
+    },
+    myid: {
+      since: '6.2.0',
+      summary: 'Returns the ID of this node, as CLUSTER MYID does.',
+      run: (call) => call.reply.text(sentinelView(call).ownId),
+    },
+    replicas,
+    sentinels: {
+      summary: 'Describes the members other than this node.',
+      complexity: 'O(N)',
+      ...aboutMaster((view, reply) => reply.value(view.sentinels.map(sentinelFields))),
+    },
+    slaves: { ...replicas, since: '2.8.0', summary: 'The older name of SENTINEL REPLICAS.' },
+  },
+};
+
+/** Declares a subcommand whose only argument is the name of the master. */
+function aboutMaster(answer: (view: SentinelView, reply: ReplyBuffer) => void): Omit<AdminSubcommand, 'summary'> {
+  return {
+    syntax: 'master-name',
+    run(call): void {
+      if (namesMaster(call)) answer(sentinelView(call), call.reply);
+      else call.reply.error('ERR No such master with that name');
+    },
+  };
+}
+
+function namesMaster(call: AdminCall): boolean {
+  const { sentinelName } = call.server;
+  return call.text(2, sentinelName.length + 1) === sentinelName;
+}

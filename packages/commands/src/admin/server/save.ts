@@ -1,0 +1,49 @@
+/** SAVE, BGSAVE and LASTSAVE: a checkpoint in the data directory. */
+import { SYNTAX_ERROR } from '../../args.ts';
+import type { AdminRow } from '../admin-server.ts';
+
+const RUNNING = 'ERR Background save already in progress';
+
+const save: AdminRow = {
+  name: 'save',
+  flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
+  since: '1.0.0',
+  summary: 'Writes a checkpoint of all acknowledged writes, and replies when it is durable.',
+  complexity: 'O(N)',
+  comesAfterAll: true,
+  begin: ({ server }) => (server.saves.isRunning ? Promise.resolve(RUNNING) : server.saves.save()),
+  run(call): void {
+    if (call.result === RUNNING) call.reply.error(RUNNING);
+    else call.reply.ok();
+  },
+};
+
+const bgsave: AdminRow = {
+  name: 'bgsave',
+  flags: ['admin', 'noscript', 'no_async_loading'],
+  since: '1.0.0',
+  summary: 'Writes a checkpoint of all acknowledged writes in the background.',
+  syntax: '[SCHEDULE]',
+  comesAfterAll: true,
+  run(call): void {
+    const { args, server, reply } = call;
+    if (args.count > 2 || (args.count === 2 && !call.isWord(1, 'schedule'))) return reply.error(SYNTAX_ERROR);
+    if (server.saves.isRunning) return reply.error(RUNNING);
+    server.saves.saveInBackground();
+    reply.status('Background saving started');
+  },
+};
+
+const lastsave: AdminRow = {
+  name: 'lastsave',
+  flags: ['loading', 'stale', 'fast'],
+  categories: ['admin', 'dangerous'],
+  tips: ['nondeterministic_output'],
+  since: '1.0.0',
+  summary: 'Returns the Unix time of the last checkpoint, or of the start of the process.',
+  run(call): void {
+    call.reply.integer(Math.floor(call.server.saves.lastMs / 1000));
+  },
+};
+
+export const SAVE_ROWS: readonly AdminRow[] = [save, bgsave, lastsave];

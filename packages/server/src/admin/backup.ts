@@ -1,0 +1,220 @@
+/**
+ * TORC.BACKUP: the server side of `torc backup`. Most subcommands begin with a database and a ring position, and run on
+ * the leader of that partition, so a client needs only one node.
+ */
+import { randomUUID } from 'node:crypto';
+import type { Level } from '@torc/base/consistency-level';
+import { CodecError, Refusal } from '@torc/base/errors';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
+import { PAGE } from '@torc/base/record/value-type';
+import { READ, WRITE } from '@torc/commands/acl/user';
+import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import type { Call } from '@torc/commands/call';
+import { CommandAborted } from '@torc/commands/errors';
+import { renderError } from '@torc/commands/render';
+import { snapshotCaller, forwardToPosition } from '@torc/commands/routing/forward';
+import { EngineKey } from '@torc/storage/key';
+import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
+import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
+import { type Batch, BATCH_BYTES } from '../backup/batch.ts';
+import { RING_POSITION_COUNT } from '../backup/digest-list.ts';
+import { EntryWriter } from '../backup/entry-writer.ts';
+import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
+import { TRY_AGAIN } from '../backup/open-snapshots.ts';
+import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
+import type { ServerCall, ServerContainer, ServerSubcommand } from './server-info.ts';
+
+const POSITION_SYNTAX = 'database:integer position:integer';
+const BATCH = `${POSITION_SYNTAX} snapshot batch:integer`;
+const BAD_POSITION = 'ERR invalid database or ring position';
+const SNAPSHOT_ID_CHARS = 36;
+const MAX_CLUSTER_ID_CHARS = 255;
+
+export const torcBackup: ServerContainer = {
+  name: 'torc.backup',
+  since: '0.2.0',
+  helpSince: '0.2.0',
+  summary: 'Reads and restores partitions; used by torc backup.',
+  shared: {
+    flags: ['admin', 'no_multi'],
+    everyKeyAccess: READ,
+    databases: () => 'all',
+    needsFeature: FEATURE_COLLECTIONS,
+  },
+  subcommands: {
+    plan: {
+      summary: 'Returns the databases, the partitions with their leaders, and the undelivered hints, as JSON.',
+      complexity: 'O(P) with P partitions',
+      syntax: '[TLS]',
+      run: ({ node, reply }) => jsonOrRefusalReply(standaloneBackupPlan(node))(reply),
+      onRing: async (call, _, host) =>
+        jsonOrRefusalReply(await ringBackupPlan(call.node, host, call.args.count > 2 && call.isWord(2, 'tls'))),
+    },
+    open: {
+      summary: 'Takes a snapshot of a partition, and returns its id and its key range once its writes are committed.',
+      syntax: POSITION_SYNTAX,
+      // At `strict`, the reply waits until a majority has acknowledged an append that follows the snapshot. The
+      // snapshot then has every committed write, and none that a later leader could roll back.
+      ...atLeader('strict'),
+      run(call): void {
+        const share = backupPartitionOf(call.node, call.origin.partition);
+        const id = randomUUID();
+        call.server.backups.snapshots.open(id, share);
+        call.waitForAll();
+        call.reply.value([id, backupPartitionName(share)]);
+      },
+    },
+    digests: {
+      summary: 'Returns the digests of a batch of entries, their number and size, 1 if it is the last, and key counts.',
+      syntax: BATCH,
+      ...atSnapshot(),
+      begin: readBatch,
+      run: ({ reply, result }) => reply.value((result as Batch).summary()),
+    },
+    entries: {
+      summary: 'Returns the compressed entries of a batch, or only those whose bits are set in a mask.',
+      syntax: `${BATCH} [mask]`,
+      ...atSnapshot(),
+      begin: readBatch,
+      run(call): void {
+        const blocks = (call.result as Batch).pack(call.args.count > 6 ? call.copy(6) : undefined);
+        if (blocks === undefined) throw new CommandAborted(`${TRY_AGAIN} a later batch was requested meanwhile`);
+        // An array for every reply would cost a full garbage collection every few dozen batches.
+        call.reply.keepBytes = 2 * BATCH_BYTES;
+        call.reply.value(blocks);
+      },
+    },
+    close: {
+      summary: 'Frees a snapshot.',
+      syntax: `${POSITION_SYNTAX} snapshot`,
+      ...atSnapshot(),
+      run(call): void {
+        call.server.backups.snapshots.close(snapshotId(call));
+        call.reply.ok();
+      },
+    },
+    mark: {
+      summary: 'Gives this node the id by which backups recognize their store, unless it has one.',
+      syntax: 'store:integer [cluster-id]',
+      run(call): void {
+        const id = call.integer(2) ?? 0;
+        if (!Number.isSafeInteger(id) || id < 1) return call.reply.error('ERR the store id must be a positive integer');
+        requireCluster(call, 3);
+        if (call.node.engine.state(STATE_STORE_ID) === 0) setState(call, STATE_STORE_ID, id);
+        call.reply.ok();
+      },
+    },
+    done: {
+      summary: 'Records on this node that a backup is complete.',
+      syntax: '[cluster-id]',
+      run(call): void {
+        requireCluster(call, 2);
+        setState(call, STATE_LAST_BACKUP_MS, Math.floor(call.node.wallMs()));
+        call.reply.ok();
+      },
+    },
+    restore: {
+      writes: true,
+      flags: ['denyoom', 'admin', 'no_multi'],
+      everyKeyAccess: WRITE,
+      summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished.',
+      complexity: 'O(N)',
+      syntax: `${POSITION_SYNTAX} <KEEP | REPLACE> entries ...`,
+      ...atLeader('quorum'),
+      opensCollections: true,
+      places: restoredKeys,
+      run: restore,
+    },
+  },
+};
+
+/** Routes a subcommand by the database and the position in its first two arguments. */
+function atLeader(level: Level): Partial<ServerSubcommand> {
+  return {
+    isHintable: false,
+    isForwarded: () => true,
+    places: placeKeys,
+    forward(call, ringHost, forwarder): void {
+      const [place] = placeKeys(call);
+      if (place === undefined) forwarder.sink.settle(renderError(BAD_POSITION), 0, snapshotCaller(call));
+      else forwardToPosition(call, ringHost, forwarder, place, level);
+    },
+  };
+}
+
+/** The node that has the snapshot answers by itself, even if it no longer leads the partition. */
+function atSnapshot(): Partial<ServerSubcommand> {
+  const isForwarded = (call: Call): boolean => !(call as ServerCall).server.backups.snapshots.has(snapshotId(call));
+  return { ...atLeader('quorum'), isForwarded };
+}
+
+function snapshotId(call: Call): string {
+  return call.text(4, SNAPSHOT_ID_CHARS);
+}
+
+/** Returns an empty key at the position that the arguments name, or no key if they are invalid. */
+function placeKeys(call: Call): EngineKey[] {
+  const [db, position = -1] = [call.database(2), call.integer(3)];
+  if (typeof db === 'string' || position < 0 || position >= RING_POSITION_COUNT) return [];
+  return [Object.assign(new EngineKey().pointAt(db, NO_BYTES, 0, 0), { position })];
+}
+
+/** From the client's machine, the address of a member may lead to a node of another ring. */
+function requireCluster(call: Call, arg: number): void {
+  if (arg >= call.args.count || call.text(arg, MAX_CLUSTER_ID_CHARS) === call.node.member?.ring.topology.clusterId)
+    return;
+  throw new CommandAborted('ERR this node is not a member of that ring');
+}
+
+function setState({ node }: Call, name: number, value: number): void {
+  if (!node.engine.setState(name, value)) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+}
+
+function readBatch(call: ServerCall): Promise<Batch> {
+  return call.server.backups.snapshots.batch(snapshotId(call), call.integer(5) ?? Number.NaN);
+}
+
+function restore(call: ServerCall): void {
+  const { node, reply, server } = call;
+  const keepsExisting = call.isWord(4, 'keep');
+  if (!keepsExisting && !call.isWord(4, 'replace')) return reply.error(SYNTAX_ERROR);
+  try {
+    const entries = entriesOf(call);
+    for (const { bucket, position } of keysOf(entries)) {
+      if (!node.buckets.some(({ db }) => db === bucket)) throw new CodecError(`there is no database ${bucket}`);
+      if (
+        node.member !== undefined &&
+        node.member.leaders.partitions.openAt(bucket, position) !== call.origin.partition
+      ) {
+        throw new CommandAborted(`${TRY_AGAIN} the keys are not in one partition`);
+      }
+    }
+    reply.integer(new EntryWriter(call, server.backups.builds, keepsExisting).write(entries));
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    throw new CommandAborted(`ERR invalid backup entries: ${error.message}`);
+  }
+}
+
+function restoredKeys(call: Call): EngineKey[] {
+  try {
+    return keysOf(entriesOf(call));
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return [];
+  }
+}
+
+/** The entries are divided among several arguments, because one entry may exceed the size limit of an argument. */
+function entriesOf({ args: { bytes, starts, ends, count } }: Call): BackupEntry[] {
+  const parts = Array.from({ length: count - 5 }, (_, index) => bytes.subarray(starts[5 + index], ends[5 + index]));
+  const joined = Buffer.concat(parts);
+  return readEntries(new Uint8Array(joined.buffer, joined.byteOffset, joined.length));
+}
+
+function keysOf(entries: readonly BackupEntry[]): EngineKey[] {
+  return entries
+    .filter(({ kind }) => kind !== PAGE)
+    .map(({ db, key }) => new EngineKey().pointAt(db, key, 0, key.length));
+}

@@ -1,0 +1,105 @@
+/** TORC.CHANGE: the server side of `torc add`, `remove`, `replace`, `weight` and `rebalance`. */
+import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
+import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { renderError, type ReplyRenderer } from '@torc/commands/render';
+import { LAYOUTS } from '@torc/node/admin/database-api';
+import type { ChangeCommand } from '../join/member-changes.ts';
+import { type LayoutPins, parseDatabaseList, layoutPinConflict } from '../settings/database-list.ts';
+import { parseAddress } from '../settings/node-address.ts';
+import { PeerListError } from '../settings/peer-list.ts';
+import type { ServerCall, ServerContainer, ServerSubcommand } from './server-info.ts';
+
+/** Maximum length of an argument. It fits an address with the longest valid host name. */
+const MAX_CHARS = 300;
+const MAX_WEIGHT = 65_535;
+
+const CHANGE_SYNTAX =
+  '<ADD address [SHARDED databases] [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
+
+export const torcChange: ServerContainer = {
+  name: 'torc.change',
+  since: '0.1.0',
+  helpSince: '0.1.0',
+  summary: 'Adds, removes and replaces members; used by torc add, torc remove and related commands.',
+  shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
+  subcommands: {
+    plan: changeSubcommand(
+      'plan',
+      'Returns the replica moves that a membership change would cause, as JSON, without applying it.',
+    ),
+    apply: changeSubcommand('apply', 'Starts a membership change and returns its status as JSON.'),
+    pause: controlSubcommand('pause', 'Pauses a membership change: no new replica moves are started.'),
+    resume: controlSubcommand('resume', 'Resumes a paused membership change.'),
+    cancel: controlSubcommand('cancel', 'Cancels an unfinished membership change and moves its replicas back.'),
+  },
+};
+
+/**
+ * Builds the subcommand that plans or applies a membership change. The subcommand must also work on a standalone node,
+ * which becomes a ring when a member is added. It therefore uses the `begin` hook instead of the usual `onRing` hook,
+ * which runs only on ring members.
+ */
+function changeSubcommand(verb: 'plan' | 'apply', summary: string): ServerSubcommand {
+  return {
+    summary,
+    syntax: CHANGE_SYNTAX,
+    comesAfterAll: true,
+    async begin(call): Promise<ReplyRenderer> {
+      const { changes } = call.server;
+      const order = parseChange(call);
+      if (typeof order === 'string') return renderError(order);
+      if (changes === undefined) return renderError('ERR the members of an embedded ring cannot be changed');
+      return jsonOrRefusalReply(await changes[verb](order));
+    },
+    run: ({ reply, result }) => (result as ReplyRenderer)(reply),
+  };
+}
+
+function controlSubcommand(verb: 'pause' | 'resume' | 'cancel', summary: string): ServerSubcommand {
+  return {
+    summary,
+    syntax: 'id:integer',
+    run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+    async onRing(call, ring) {
+      const id = call.integer(2);
+      return id === undefined ? renderError(NOT_AN_INTEGER) : jsonOrRefusalReply(await ring.growth[verb](id));
+    },
+  };
+}
+
+/**
+ * Parses a membership change from the command's arguments, starting at index 2. If they are invalid, returns the error
+ * reply as a string.
+ */
+function parseChange(call: ServerCall): ChangeCommand | string {
+  const more = call.args.count - 3;
+  const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
+  const text = (arg: number): string => call.text(arg, MAX_CHARS);
+  try {
+    if (is('add', 1) || is('add', 3) || is('add', 5)) return parseAddition(call);
+    if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return `ERR ${error.message}`;
+  }
+  if (is('remove', 1)) return { kind: 'remove', node: text(3) };
+  if (is('remove', 2) && call.isWord(4, 'fewercopies'))
+    return { kind: 'remove', node: text(3), allowsFewerCopies: true };
+  if (is('rebalance', 0)) return { kind: 'rebalance' };
+  if (!is('weight', 2)) return SYNTAX_ERROR;
+  const weight = call.integer(4) ?? -1;
+  return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
+}
+
+function parseAddition(call: ServerCall): ChangeCommand | string {
+  const at = parseAddress(call.text(3, MAX_CHARS));
+  let pins: LayoutPins | undefined;
+  for (let arg = 4; arg < call.args.count; arg += 2) {
+    const layout = LAYOUTS.find((one) => call.isWord(arg, one));
+    if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
+    pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };
+  }
+  const conflict = layoutPinConflict(pins ?? {});
+  return conflict === undefined ? { kind: 'add', at, ...(pins && { pins }) } : `ERR ${conflict}`;
+}

@@ -1,0 +1,71 @@
+/** TORC.STATUS: this node's state and its view of the ring, as JSON. Used by `torc status` and `torc ring`. */
+import type { MemberAddress } from '@torc/base/address';
+import { ringHostForClient } from '@torc/commands/admin/cluster/client-addresses';
+import type { AdminRing } from '@torc/commands/admin/admin-ring';
+import type { AdminServer, AdminRow } from '@torc/commands/admin/admin-server';
+import type { TorcNode } from '@torc/node/node';
+import type { Status } from '../status.ts';
+
+/** Incremented when a field changes its meaning. */
+const STATUS_VERSION = 1;
+
+export const torcStatus: AdminRow = {
+  name: 'torc.status',
+  flags: ['stale'],
+  since: '0.1.0',
+  summary: 'Returns the status of this node and its view of the ring, as JSON.',
+  complexity: 'O(M) with M members',
+  run(call): void {
+    const { reply, node, server, ringHost: host } = call;
+    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringHostForClient(call, host))));
+  },
+};
+
+export type MemoryAndDiskUsage = Required<Pick<Status, 'residentBytes' | 'diskBytes'>>;
+
+/** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
+export function statusOf(
+  node: TorcNode,
+  info: AdminServer,
+  host: AdminRing | undefined,
+  sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
+): Status {
+  const { engine, keysByDb } = node.figures();
+  const tls = info.certificateDays();
+  const status = {
+    statusVersion: STATUS_VERSION,
+    version: info.version,
+    processId: info.processId(),
+    boot: node.identity.boot,
+    uptimeSeconds: Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000)),
+    connections: info.connections(),
+    ...sizes,
+    maxValueBytes: node.limits.valueBytes,
+    engine: {
+      keys: [...keysByDb.values()].reduce((sum, keys) => sum + keys, 0),
+      tables: engine.tables,
+      runs: engine.runs,
+      tableBytes: engine.tableBytes,
+      memoryBytes: engine.memoryBytes,
+      memtableUsedBytes: engine.memtableUsedBytes,
+      syncP99Ms: engine.syncP99Ms,
+      readP99Ms: engine.readP99Ms,
+      damagedRanges: engine.damagedRanges,
+      isDiskFull: engine.diskFull,
+    },
+    timeMs: node.wallMs(),
+    clockAheadMs: node.clockAheadMs(),
+    ...(tls && { tls }),
+  };
+  if (host === undefined) return status;
+  const ring = host.ring.status();
+  const places: Record<string, MemberAddress> = {};
+  for (const { node: name } of ring.members) {
+    const place = host.placeOf(name);
+    if (place !== undefined) {
+      places[name] = { host: place.host, respPort: place.respPort, peerPort: place.peerPort };
+    }
+  }
+  const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
+  return { ...status, places, ring, ...(changes.length > 0 && { changes }) };
+}

@@ -1,0 +1,26 @@
+/** Provides the administrative commands with facts about the process and its machine. */
+import { randomBytes } from 'node:crypto';
+import { machine, release, type } from 'node:os';
+import { cpuUsage, memoryUsage, pid } from 'node:process';
+import type { ProcessInfo } from '@torc/commands/admin/admin-server';
+
+export function processInfo(): ProcessInfo {
+  let peakBytes = 0;
+  const usedBytes = (): number => {
+    const { heapUsed, external } = memoryUsage();
+    peakBytes = Math.max(peakBytes, heapUsed + external);
+    return heapUsed + external;
+  };
+  return {
+    residentBytes: () => memoryUsage.rss(),
+    usedBytes,
+    peakUsedBytes: () => peakBytes,
+    processId: () => pid,
+    platform: () => ({ os: `${type()} ${release()} ${machine()}`, archBits: /64|s390x/.test(machine()) ? 64 : 32 }),
+    secureRandomBytes: (count) => randomBytes(count),
+    cpuSeconds: () => {
+      const { user, system } = cpuUsage();
+      return { user: user / 1e6, system: system / 1e6 };
+    },
+  };
+}
