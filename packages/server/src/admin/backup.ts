@@ -17,7 +17,7 @@ import { snapshotCaller, forwardToPosition } from '@torc/commands/routing/forwar
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
-import { type Batch, BATCH_BYTES } from '../backup/batch.ts';
+import type { Batch } from '../backup/batch.ts';
 import { RING_POSITION_COUNT } from '../backup/digest-list.ts';
 import { EntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
@@ -80,8 +80,7 @@ export const torcBackup: ServerContainer = {
       run(call): void {
         const blocks = (call.result as Batch).pack(call.args.count > 6 ? call.copy(6) : undefined);
         if (blocks === undefined) throw new CommandAborted(`${TRY_AGAIN} a later batch was requested meanwhile`);
-        // An array for every reply would cost a full garbage collection every few dozen batches.
-        call.reply.keepBytes = 2 * BATCH_BYTES;
+        call.server.backups.snapshots.retainReplyBuffer(snapshotId(call), call.reply);
         call.reply.value(blocks);
       },
     },

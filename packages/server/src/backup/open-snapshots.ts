@@ -7,6 +7,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import { CommandAborted } from '@torc/commands/errors';
 import type { TorcNode } from '@torc/node/node';
 import type { Snapshot } from '@torc/storage/read/snapshot';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type Batch, BATCH_BYTES } from './batch.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { BackupPartition } from './backup-partition.ts';
@@ -60,6 +61,14 @@ export class OpenSnapshots {
     return batch;
   }
 
+  /**
+   * Lets a connection reuse its large reply buffer until the snapshot is freed. A new array for every reply would cost
+   * a full garbage collection every few dozen batches.
+   */
+  retainReplyBuffer(id: string, reply: ReplyBuffer): void {
+    this.#open.get(id)?.retainReplyBuffer(reply);
+  }
+
   close(id: string): void {
     this.#open.get(id)?.close();
     this.#open.delete(id);
@@ -86,6 +95,8 @@ class OpenSnapshot {
   #number = -1;
   #current: Promise<Batch> | undefined;
   #next: Promise<Batch> | undefined;
+  /** The buffer of the connection that last asked for entries. */
+  #reply: ReplyBuffer | undefined;
 
   constructor(node: TorcNode, share: BackupPartition, pool: BufferPool) {
     this.#node = node;
@@ -103,9 +114,16 @@ class OpenSnapshot {
     return number === this.#number ? this.#current : undefined;
   }
 
+  retainReplyBuffer(reply: ReplyBuffer): void {
+    if (reply !== this.#reply) this.#reply?.releaseCapacity();
+    this.#reply = reply;
+    reply.retainCapacity(2 * BATCH_BYTES);
+  }
+
   /** The snapshot stays pinned until a read that is under way has ended. */
   close(): void {
     this.timer?.cancel();
+    this.#reply?.releaseCapacity();
     release(this.#current);
     release(this.#next);
     void this.#node.whileOpen(Promise.allSettled([this.#next]).then(() => this.#snapshot.close()));

@@ -65,8 +65,8 @@ export class ReplyBuffer {
   /** Offset of the next byte to write. */
   end = 0;
   protocol: RespProtocol = 2;
-  /** The largest array that is kept for reuse once it is empty. Backups raise it, because their replies are large. */
-  keepBytes: number = KEEP_BYTES;
+  /** The largest array that is kept for reuse once it is empty. */
+  #keepBytes = KEEP_BYTES;
   /** A DataView of `bytes`, created on first use. */
   #words: DataView | undefined;
   /**
@@ -264,7 +264,7 @@ export class ReplyBuffer {
    */
   discard(count: number, lent: boolean): void {
     const left = this.end - count;
-    if (lent || (left === 0 && this.bytes.length > this.keepBytes)) {
+    if (lent || (left === 0 && this.bytes.length > this.#keepBytes)) {
       const fresh = new Uint8Array(Math.max(FIRST_BYTES, left));
       copyBytes(this.bytes, count, this.end, fresh, 0);
       if (this.bytes.length > KEEP_BYTES) {
@@ -277,6 +277,17 @@ export class ReplyBuffer {
       this.bytes.copyWithin(0, count, this.end);
     }
     this.end = left;
+  }
+
+  /** Keeps an empty array of up to `sizeBytes` for reuse, until `releaseCapacity` is called. */
+  retainCapacity(sizeBytes: number): void {
+    this.#keepBytes = sizeBytes;
+  }
+
+  /** Ends `retainCapacity`. A large array is freed now if it is empty, and otherwise once it has been sent. */
+  releaseCapacity(): void {
+    this.#keepBytes = KEEP_BYTES;
+    if (this.end === 0) this.discard(0, false);
   }
 
   /** Appends an already encoded reply. */
