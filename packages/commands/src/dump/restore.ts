@@ -2,6 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { KeyEvent } from '@torc/rdb/events';
+import { TYPE } from '@torc/rdb/format';
 import { parseDumpPayload } from '@torc/rdb/payload';
 import { ValueReader } from '@torc/rdb/read/value-reader';
 import { int64At, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
@@ -14,6 +15,9 @@ import { runsInSlices, type Steps } from '../slicing/sliced.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
 import { invalidExpiryError, expiryTimeMsOf } from '../values/expiry.ts';
 import { BAD_FORMAT_ERROR, type CollectionBuilder, builderOf } from './builders.ts';
+
+/** The input that is parsed between two yields. Compression can make it stand for 88 times as much. */
+const STEP_BYTES = 16 * 1024;
 
 export const restore: Row = {
   name: 'restore',
@@ -44,9 +48,9 @@ export const restore: Row = {
     if (expiresAtMs === undefined) return reply.error(invalidExpiryError('restore'));
 
     const reader = new ValueReader(payload.version, { db: call.db, name: argSpan(call, 1).view(), expiresAtMs });
-    reader.push(payload.value);
+    const events = eventsOf(reader, payload.value);
     const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-    if (!isExpired && (yield* store(call, reader, expiresAtMs, existed))) notify(call, 'restore', 1);
+    if (!isExpired && (yield* store(call, events, expiresAtMs, existed))) notify(call, 'restore', 1);
     else if (removeKey(call, 1)) notify(call, 'del', 1);
     reply.ok();
   }),
@@ -75,13 +79,18 @@ function parse(call: Call): { readonly replaces: boolean; readonly isAbsolute: b
 }
 
 /** Returns false, and writes nothing, for a hash whose fields have all expired. */
-function* store(call: Call, reader: ValueReader, expiresAtMs: number, existed: boolean): Steps<boolean> {
+function* store(
+  call: Call,
+  events: Iterable<KeyEvent | undefined>,
+  expiresAtMs: number,
+  existed: boolean,
+): Steps<boolean> {
   let builder: CollectionBuilder | undefined;
-  for (let event = nextEvent(reader); event !== undefined; event = nextEvent(reader)) {
-    if (event.kind === 'skipped' || event.kind === 'omitted') {
+  for (const event of events) {
+    if (event === undefined) yield;
+    else if (event.kind === 'skipped' || event.kind === 'omitted') {
       throw new CommandAborted(`ERR the payload has ${event.detail}, which Torc cannot store`);
-    }
-    if (event.kind === 'string') {
+    } else if (event.kind === 'string') {
       call.next.value(event.value, 0, event.value.length, expiresAtMs);
       writeKey(call, 1);
     } else if (event.kind === 'begin') builder = builderOf(call, event.type, expiresAtMs);
@@ -93,11 +102,20 @@ function* store(call: Call, reader: ValueReader, expiresAtMs: number, existed: b
   return true;
 }
 
-function nextEvent(reader: ValueReader): KeyEvent | undefined {
+/**
+ * Yields the value's events, and `undefined` between two steps of input. The builders yield only for elements, and a
+ * payload can have any amount of data without one, such as empty nodes or deleted stream entries.
+ */
+function* eventsOf(reader: ValueReader, value: Uint8Array): Generator<KeyEvent | undefined, void, void> {
+  // A string is decoded at once, so steps would only add a copy.
+  const stepBytes = value[0] === TYPE.string ? value.length : STEP_BYTES;
   try {
-    const event = reader.next();
-    if (event === undefined) reader.finish();
-    return event;
+    for (let at = 0; at < value.length; at += stepBytes) {
+      if (at > 0) yield undefined;
+      reader.push(value.subarray(at, at + stepBytes));
+      for (let event = reader.next(); event !== undefined; event = reader.next()) yield event;
+    }
+    reader.finish();
   } catch (error) {
     throw error instanceof CodecError ? new CommandAborted(BAD_FORMAT_ERROR) : error;
   }
