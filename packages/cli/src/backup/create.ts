@@ -71,9 +71,10 @@ export class BackupCreation {
     const [link, archive] = [this.#link, this.#archive];
     const { isFull = false, verifies = false, note } = this.#options;
     const newest = await archive.newestIntact(note);
-    const owner = this.#ownerOf(plan, newest);
-    await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(owner.storeId)]);
+    const proposed = this.#ownerOf(plan, newest);
+    await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(proposed.storeId)]);
     const { storeIds: idsBefore } = await withRetries(() => link.plan());
+    const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
     const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readLibraries(link)]));
     const base = isFull ? undefined : newest;
     this.#copy = new StoreCopy({ link, archive, folder, verifies, note }, plan, await this.#extensibleShares(base));
@@ -100,6 +101,14 @@ export class BackupCreation {
     throw new BackupError(
       `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
     );
+  }
+
+  /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */
+  #firstOwner(proposed: LocationOwner, storedIds: readonly number[]): LocationOwner {
+    const [storedId] = storedIds;
+    if (storedId !== undefined) return storedIds.includes(proposed.storeId) ? proposed : exclusiveOwner(storedId);
+    this.#options.note("no node could record the store's id, so the next backup to this location needs --take-over");
+    return proposed;
   }
 
   /** Returns the shares of `base` that may get another layer, by name. Pruning always keeps the newest backup. */

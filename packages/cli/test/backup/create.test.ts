@@ -1,0 +1,30 @@
+/** Tests which store id the first backup of a store records. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { BackupArchive } from '../../src/backup/archive.ts';
+import { BackupCreation } from '../../src/backup/create.ts';
+import { NodeConnections } from '../../src/backup/node-connections.ts';
+import { MemoryTarget } from './memory-target.ts';
+
+const PLAN = { clusterId: null, storeIds: [], others: [], databases: [], shares: [], hints: {}, unreachable: [] };
+
+/** Backs up an empty store that has no id at first, and has `storeIds` after TORC.BACKUP MARK. */
+async function firstBackup(context: TestContext, storeIds: number[]): Promise<{ storeId: number; notes: string[] }> {
+  const link = new NodeConnections({ host: '127.0.0.1', port: 0, credentials: {} });
+  context.mock.method(link, 'firstPlan', async () => PLAN);
+  context.mock.method(link, 'broadcast', async () => {});
+  context.mock.method(link, 'plan', async () => ({ ...PLAN, storeIds }));
+  context.mock.method(link, 'ask', async () => []);
+  const notes: string[] = [];
+  const note = (line: string): void => void notes.push(line);
+  const { storeId } = await new BackupCreation(link, new BackupArchive(new MemoryTarget()), { note }).run();
+  return { storeId, notes };
+}
+
+test('a first backup adopts the id that a concurrent backup to another location has given the store', async (context) => {
+  assert.deepEqual(await firstBackup(context, [4711]), { storeId: 4711, notes: [] });
+});
+
+test('a first backup warns if no node has stored the id', async (context) => {
+  assert.match((await firstBackup(context, [])).notes.join(), /next backup .* --take-over/);
+});
