@@ -12,32 +12,28 @@ export class ExportFile {
   readonly #path: string;
   readonly #temporaryPath: string;
   readonly #handle: FileHandle;
+  readonly #overwrites: boolean;
   #buffered: Uint8Array[] = [];
   #bufferedBytes = 0;
   #writtenBytes = 0;
 
-  private constructor(path: string, temporaryPath: string, handle: FileHandle) {
+  private constructor(path: string, temporaryPath: string, handle: FileHandle, overwrites: boolean) {
     this.#path = path;
     this.#temporaryPath = temporaryPath;
     this.#handle = handle;
+    this.#overwrites = overwrites;
     for (const signal of SIGNALS) process.once(signal, this.#onSignal);
   }
 
   /** Only the owner can read the file, because it has all the data. */
   static async create(path: string, overwrites: boolean): Promise<ExportFile> {
-    const existing = await lstat(path).catch(() => undefined);
-    if (path === '-' || existing?.isFile() === false) {
-      throw new InvalidArgumentError(`${path} is not a regular file: give the name of a file to create`);
-    }
-    if (existing !== undefined && !overwrites) {
-      throw new InvalidArgumentError(`${path} already exists: choose another name, or add --overwrite`);
-    }
+    await requireAvailable(path, overwrites);
     const temporaryPath = `${path}.${process.pid}.partial`;
     const handle = await open(temporaryPath, 'wx', 0o600).catch((error: unknown) => {
       const { code } = error as NodeJS.ErrnoException;
       throw new InvalidArgumentError(`cannot create ${path} (${code}): check its directory and permissions`);
     });
-    return new ExportFile(path, temporaryPath, handle);
+    return new ExportFile(path, temporaryPath, handle, overwrites);
   }
 
   get sizeBytes(): number {
@@ -62,6 +58,8 @@ export class ExportFile {
   async commit(): Promise<void> {
     await this.#flush();
     await this.#handle.sync();
+    // Another program may have taken the name during the export.
+    await requireAvailable(this.#path, this.#overwrites);
     await rename(this.#temporaryPath, this.#path);
     if (process.platform === 'win32') return;
     const directory = await open(dirname(this.#path));
@@ -92,5 +90,15 @@ export class ExportFile {
     this.#writtenBytes += bytes.length;
     this.#buffered = [];
     this.#bufferedBytes = 0;
+  }
+}
+
+async function requireAvailable(path: string, overwrites: boolean): Promise<void> {
+  const existing = await lstat(path).catch(() => undefined);
+  if (path === '-' || existing?.isFile() === false) {
+    throw new InvalidArgumentError(`${path} is not a regular file: give the name of a file to create`);
+  }
+  if (existing !== undefined && !overwrites) {
+    throw new InvalidArgumentError(`${path} already exists: choose another name, or add --overwrite`);
   }
 }

@@ -3,7 +3,7 @@
  * line, so that neither the writer nor a reader has to hold a large key.
  */
 import { entryIdText } from '@torc/rdb/entry-id';
-import type { ContentEvent, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
+import type { ContentEvent, HashField, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
 import { type JsonBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 const LONG_VALUE_BYTES = 1024 * 1024;
@@ -61,7 +61,7 @@ function contentOf(event: ContentEvent): object {
     case 'elements':
       return { value: event.elements.map(valueOf) };
     case 'fields':
-      return { value: event.fields.map((one) => ({ ...pairOf(one.field, one.value), expiresAtMs: one.expiresAtMs })) };
+      return { value: event.fields.map(fieldOf) };
     case 'scores':
       return { value: event.members.map(({ member, score }) => ({ member: valueOf(member), score: scoreOf(score) })) };
     case 'entries':
@@ -88,20 +88,32 @@ function contentOf(event: ContentEvent): object {
 }
 
 function entryOf({ id, strings }: StreamEntry): object {
-  const fields = Array.from({ length: strings.length / 2 }, (_, at) =>
-    pairOf(strings[2 * at] as Uint8Array, strings[2 * at + 1] as Uint8Array),
-  );
+  // An entry cannot be split over lines, so its strings count together.
+  const isLong = strings.reduce((sum, { length }) => sum + length, 0) > LONG_VALUE_BYTES;
+  const texts = strings.map(isLong ? compactValueOf : toJsonBytes);
+  const fields = Array.from({ length: texts.length / 2 }, (_, at) => ({
+    field: texts[2 * at],
+    value: texts[2 * at + 1],
+  }));
   return { id: entryIdText(id), fields };
 }
 
-function pairOf(field: Uint8Array, value: Uint8Array): object {
-  return { field: valueOf(field), value: valueOf(value) };
+function fieldOf({ field, value, expiresAtMs }: HashField): object {
+  return { field: valueOf(field), value: valueOf(value), expiresAtMs };
 }
 
 function valueOf(bytes: Uint8Array): JsonBytes {
-  // JSON needs six characters for a control character, so a large bitmap would exceed the reader's limit on a line.
-  const isBinary = bytes.length > LONG_VALUE_BYTES && bytes.some((byte) => byte < 0x08 || (byte > 0x0d && byte < 0x20));
-  return isBinary ? { hex: Buffer.from(bytes).toString('hex') } : toJsonBytes(bytes);
+  return bytes.length > LONG_VALUE_BYTES ? compactValueOf(bytes) : toJsonBytes(bytes);
+}
+
+/** Takes at most two characters for each byte. As text, a large bitmap would exceed the reader's limit on a line. */
+function compactValueOf(bytes: Uint8Array): JsonBytes {
+  return bytes.some(hasLongEscape) ? { hex: Buffer.from(bytes).toString('hex') } : toJsonBytes(bytes);
+}
+
+/** JSON needs six characters for each control character other than `\b`, `\t`, `\n`, `\f` and `\r`. */
+function hasLongEscape(byte: number): boolean {
+  return byte < 0x08 || byte === 0x0b || (byte > 0x0d && byte < 0x20);
 }
 
 function scoreOf(score: number): number | string {

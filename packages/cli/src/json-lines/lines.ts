@@ -6,8 +6,8 @@ import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { CodecError } from '@torc/base/errors';
 
-/** Enough for the largest value, 16 MiB, in hexadecimal. */
-export const MAX_LINE_BYTES: number = 36 * 1024 * 1024;
+/** Enough for any line of an export: 1 MiB at six characters a byte, and then a 17 MiB element in hexadecimal. */
+export const MAX_LINE_BYTES: number = 48 * 1024 * 1024;
 
 const LF = 0x0a;
 const CR = 0x0d;
@@ -60,7 +60,7 @@ export class LineSplitter {
   #keep(part: Uint8Array): void {
     this.#sizeBytes += part.length;
     if (this.#sizeBytes > MAX_LINE_BYTES) {
-      throw new CodecError('the line is longer than 36 MiB: split a large collection into lines with "more": true');
+      throw new CodecError('the line is longer than 48 MiB: split a large collection into lines with "more": true');
     }
     this.#parts.push(part);
   }

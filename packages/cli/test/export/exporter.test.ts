@@ -1,6 +1,6 @@
 /** Tests what the exporter does when a key changes, or cannot be read, between its parts. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -78,4 +78,17 @@ test('keys that keep changing, are damaged or have siblings are reported', async
 test('a failed export leaves no file', async () => {
   await assert.rejects(exported({ a: [part('0', '\0\x01v')], b: [new TorcError('denied', 'NOPERM')] }), /NOPERM/);
   assert.deepEqual(await readdir(folder), []);
+});
+
+test('a file that appears during the export is kept, unless overwriting was allowed', async () => {
+  const path = join(folder, 'other.rdb');
+  const file = await ExportFile.create(path, false);
+  try {
+    await writeFile(path, 'other');
+    await assert.rejects(file.commit(), /already exists/);
+    assert.equal(await readFile(path, 'utf8'), 'other');
+  } finally {
+    await file.close();
+    await rm(path);
+  }
 });

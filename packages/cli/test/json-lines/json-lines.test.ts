@@ -87,6 +87,20 @@ test('a large collection is written on several lines, which read back as one key
   assert.deepEqual(decoded(encoded(events)), events);
 });
 
+test('a large value or stream entry of control characters is written in hexadecimal, to keep its line short', () => {
+  const key = { db: 0, name: Buffer.from('a'), expiresAtMs: undefined };
+  const strings = [Buffer.from('a'), Buffer.alloc(600_000), Buffer.from('b'), Buffer.alloc(600_000)];
+  const entries = [{ id: { ms: 1n, sequence: 0n }, strings }];
+  const files = [
+    encoded([{ kind: 'string', key, value: Buffer.alloc(1_200_000, '\v') }]),
+    encoded([{ kind: 'begin', key, type: 'stream' }, { kind: 'entries', entries }, { kind: 'end' }]),
+  ];
+  assert.deepEqual(
+    files.map(({ length }) => Math.round(length / 1_200_000)),
+    [2, 2],
+  );
+});
+
 test("the reference page's examples are valid, and survive a round trip", () => {
   const page = readFileSync(join(root, 'docs/reference/json-lines.md'), 'utf8');
   const events = [...page.matchAll(/^```json\n(.*?)^```$/gms)].flatMap(([, lines = '']) => decoded(lines));
