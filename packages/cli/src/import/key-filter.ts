@@ -2,6 +2,7 @@
  * Passes the events of a source on to a sink. It maps databases, drops expired keys and fields, and reports keys that
  * the target cannot hold. An import, its dry run and its verification share it, so they agree on what is imported.
  */
+import { createHash } from 'node:crypto';
 import type { ContentEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
@@ -21,8 +22,8 @@ export class KeyFilter {
   readonly #databases: DatabaseMap;
   readonly #maxValueBytes: number;
   readonly #openDatabases = new Set<number>();
-  /** The masters of a cluster all have the same libraries. They are identified by their first lines. */
-  readonly #libraries = new Set<string>();
+  /** The hash of the latest library with each first line. The masters of a cluster normally all have the same ones. */
+  readonly #libraryHashes = new Map<string, string>();
   /** The collection that the sink is receiving. */
   #open: ImportKey | undefined;
   /** Whether the rest of the current collection is ignored. */
@@ -55,8 +56,10 @@ export class KeyFilter {
         }
       }
     } finally {
+      // `--follow` runs the filter again after a lost connection.
+      const open = this.#takeOpen();
       if (!isInSink) {
-        if (this.#open !== undefined) await this.#sink.abort(this.#open);
+        if (open !== undefined) await this.#sink.abort(open);
         await this.#sink.drain();
       }
     }
@@ -87,8 +90,9 @@ export class KeyFilter {
 
   #library(code: Uint8Array): OptionalPromise {
     const title = Buffer.from(code.subarray(0, code.indexOf(0x0a))).toString('latin1');
-    if (this.#libraries.has(title)) return undefined;
-    this.#libraries.add(title);
+    const hash = createHash('sha256').update(code).digest('hex');
+    if (this.#libraryHashes.get(title) === hash) return undefined;
+    this.#libraryHashes.set(title, hash);
     this.#tally.libraries += 1;
     return this.#sink.library(code);
   }
@@ -166,9 +170,7 @@ export class KeyFilter {
   }
 
   #end(): OptionalPromise {
-    const key = this.#open;
-    this.#open = undefined;
-    this.#isSkipping = false;
+    const key = this.#takeOpen();
     if (key === undefined) return undefined;
     if (!this.#hasContent) {
       if (key.type === 'hash') this.#tally.expired += 1;
@@ -179,12 +181,18 @@ export class KeyFilter {
   }
 
   #skipped({ key, detail }: SkippedKey): OptionalPromise {
-    const open = this.#open;
-    if (open !== undefined) this.#tally.fail(open, `skipped: it has ${detail}`);
+    if (this.#open !== undefined) this.#tally.fail(this.#open, `skipped: it has ${detail}`);
     else if (!this.#isSkipping) this.#report(key, `skipped: it has ${detail}`);
+    const open = this.#takeOpen();
+    return open === undefined ? undefined : this.#sink.abort(open);
+  }
+
+  /** Leaves the current collection, and returns it if the sink still expects its `end` or `abort`. */
+  #takeOpen(): ImportKey | undefined {
+    const open = this.#open;
     this.#open = undefined;
     this.#isSkipping = false;
-    return open === undefined ? undefined : this.#sink.abort(open);
+    return open;
   }
 
   #report(key: RdbKey | undefined, problem: string): void {

@@ -15,9 +15,15 @@ import type { ImportTarget } from './target/target.ts';
 /** One read, and the test of its reply. */
 interface Probe {
   readonly key: ImportKey;
-  /** Describes the difference if the test fails. */
+  /** Describes the difference if the test fails. The test may change it. */
   readonly problem: string;
   readonly matches: (reply: Reply) => boolean;
+}
+
+/** A key that the target should have. */
+interface ExpectedKey {
+  /** The time at which a hash loses its last field, and disappears. Undefined for other types. */
+  lastFieldExpiryMs: number | undefined;
 }
 
 const LENGTH_COMMANDS: Readonly<Record<CollectionType, string>> = {
@@ -44,6 +50,8 @@ export class KeyVerifier implements KeySink {
   /** The state of the current collection. */
   #length = 0;
   #firstFieldExpiryMs = Number.POSITIVE_INFINITY;
+  /** Undefined until the collection has content. */
+  #expected: ExpectedKey | undefined;
   #group: CommandArgument = '';
   #consumer: CommandArgument = '';
   #chargedBytes = 0;
@@ -53,10 +61,11 @@ export class KeyVerifier implements KeySink {
     this.#target = target;
     this.#tally = tally;
     this.#pipeline = new RequestPipeline(target, {
-      settle({ key, problem, matches }, reply, [error]) {
+      settle(probe, reply, [error]) {
+        const { key, matches } = probe;
         if ((error === undefined && matches(reply)) || hasPassed(key.expiresAtMs)) return;
         const cause = error?.code === 'WRONGTYPE' ? `the target's key is not a ${key.type}` : error?.text;
-        tally.fail(key, `differs: ${cause ?? problem}`);
+        tally.fail(key, `differs: ${cause ?? probe.problem}`);
       },
     });
   }
@@ -72,34 +81,26 @@ export class KeyVerifier implements KeySink {
   }
 
   string(key: ImportKey, value: Uint8Array): OptionalPromise {
-    this.begin(key);
+    this.begin();
+    this.#expectKey(key);
     this.#probe(key, 'the value', ['GET', key.name], (reply) => isEqual(reply, value));
     return this.end(key);
   }
 
-  begin(key: ImportKey): void {
+  begin(): void {
     this.#length = 0;
     this.#firstFieldExpiryMs = Number.POSITIVE_INFINITY;
     this.#chargedBytes = 0;
-    this.keyCounts.set(key.db, (this.keyCounts.get(key.db) ?? 0) + 1);
-    // One command answers both questions, which halves the work for strings.
-    const probe = {
-      key,
-      problem: 'the expiry',
-      matches(reply: Reply): boolean {
-        if (reply === NO_KEY) probe.problem = 'the target lacks the key';
-        return isSameExpiry(reply, key.expiresAtMs);
-      },
-    };
-    this.#pipeline.open(probe, key.db, key.name).command('PEXPIRETIME', key.name);
-    this.#pipeline.close();
+    this.#expected = undefined;
   }
 
   content(key: ImportKey, event: ContentEvent): OptionalPromise {
     const { name } = key;
+    // A collection without content is not imported, so only its first content shows that the target must have it.
+    this.#expected ??= this.#expectKey(key);
     this.#unchargedItems = itemCountOf(event);
     if (event.kind === 'elements') this.#elements(key, event.elements);
-    else if (event.kind === 'fields') this.#fields(key, event.fields);
+    else if (event.kind === 'fields') this.#fields(key, event.fields, this.#expected);
     else if (event.kind === 'entries') this.#entries(key, event.entries);
     else if (event.kind === 'pending') for (const entry of event.entries) this.#pending(key, entry);
     else if (event.kind === 'consumer') this.#consumer = event.name;
@@ -140,6 +141,24 @@ export class KeyVerifier implements KeySink {
     return this.#pipeline.drain();
   }
 
+  /** Checks that the target has the key, with its expiry. One command does both, which halves the work for strings. */
+  #expectKey(key: ImportKey): ExpectedKey {
+    const expected: ExpectedKey = { lastFieldExpiryMs: undefined };
+    this.keyCounts.set(key.db, (this.keyCounts.get(key.db) ?? 0) + 1);
+    const probe = {
+      key,
+      problem: 'the expiry',
+      matches(reply: Reply): boolean {
+        if (reply !== NO_KEY) return isSameExpiry(reply, key.expiresAtMs);
+        probe.problem = 'the target lacks the key';
+        return hasPassed(expected.lastFieldExpiryMs);
+      },
+    };
+    this.#pipeline.open(probe, key.db, key.name).command('PEXPIRETIME', key.name);
+    this.#pipeline.close();
+    return expected;
+  }
+
   #elements(key: ImportKey, elements: readonly Uint8Array[]): void {
     const first = this.#length;
     this.#length += elements.length;
@@ -152,10 +171,11 @@ export class KeyVerifier implements KeySink {
     }
   }
 
-  #fields(key: ImportKey, fields: readonly HashField[]): void {
+  #fields(key: ImportKey, fields: readonly HashField[], expected: ExpectedKey): void {
     this.#length += fields.length;
-    for (const { expiresAtMs } of fields) {
-      if (expiresAtMs !== undefined) this.#firstFieldExpiryMs = Math.min(this.#firstFieldExpiryMs, expiresAtMs);
+    for (const { expiresAtMs = Number.POSITIVE_INFINITY } of fields) {
+      this.#firstFieldExpiryMs = Math.min(this.#firstFieldExpiryMs, expiresAtMs);
+      expected.lastFieldExpiryMs = Math.max(expected.lastFieldExpiryMs ?? 0, expiresAtMs);
     }
     const names = fields.map(({ field }) => field);
     const each = (test: (field: HashField, item: Reply | undefined) => boolean) => (reply: Reply) =>

@@ -118,8 +118,8 @@ export class ChangeApplier {
   }
 
   async #planByAsking(name: string, args: readonly Uint8Array[]): Promise<readonly PlannedChange[]> {
-    const names = await this.#source.run((connection) => connection.attempt('COMMAND', 'GETKEYS', ...args));
-    if (Array.isArray(names)) return [{ keys: (names as Uint8Array[]).map((key) => ({ db: this.#db, name: key })) }];
+    const names = await this.#source.run((connection) => connection.keysOf(args));
+    if (names !== undefined) return [{ keys: names.map((key) => ({ db: this.#db, name: key })) }];
     this.#reportOnce(`skipped the command ${name}, because the source does not name its keys`);
     return [];
   }

@@ -22,6 +22,9 @@ export interface SourceServer {
 /** The connection could not be made, or has ended. */
 export class SourceLost extends ImportError {}
 
+/** The source is running a long script, or loading its data. Like a lost connection, this is worth a retry. */
+class SourceBusy extends SourceLost {}
+
 const CONNECT_MS = 10_000;
 /** A master pings its replicas every ten seconds by default. */
 const SILENCE_MS = 60_000;
@@ -56,7 +59,8 @@ export class ServerConnection {
       }
     } catch (error) {
       connection.close();
-      throw error instanceof SourceLost ? new SourceLost(`${error.message}: ${adviceOn(error, server)}`) : error;
+      if (!(error instanceof SourceLost) || error instanceof SourceBusy) throw error;
+      throw new SourceLost(`${error.message}: ${adviceOn(error, server)}`);
     }
     connection.#silenceMs = SILENCE_MS;
     return connection;
@@ -76,7 +80,16 @@ export class ServerConnection {
     return this.reply();
   }
 
-  /** An error reply ends the import. */
+  /** Returns the keys of a command, or `undefined` if the source cannot name them. */
+  async keysOf(command: readonly Uint8Array[]): Promise<readonly Uint8Array[] | undefined> {
+    // A command may have more arguments than a function call can take.
+    this.write(commandBytes(['COMMAND', 'GETKEYS', ...command]));
+    const reply = await this.reply();
+    if (isBusy(reply)) this.require('COMMAND', reply);
+    return Array.isArray(reply) ? (reply as Uint8Array[]) : undefined;
+  }
+
+  /** An error reply is thrown. */
   async ask(name: string, ...args: readonly CommandArgument[]): Promise<Reply> {
     return this.require(name, await this.attempt(name, ...args));
   }
@@ -86,7 +99,8 @@ export class ServerConnection {
     const isLogin = isAuthError(reply.text) && reply.code !== 'NOPERM';
     const advice = isLogin ? ': check the user in the URL, and --source-password-file or TORC_SOURCE_PASSWORD' : '';
     const text = stripControlCharacters(reply.text).replace(/\.$/, '');
-    throw new ImportError(`the source ${this.address} refused ${subject}: ${text}${advice}`);
+    const message = `the source ${this.address} refused ${subject}: ${text}${advice}`;
+    throw isBusy(reply) ? new SourceBusy(message) : new ImportError(message);
   }
 
   /** Reads a RESP2 reply. */
@@ -167,6 +181,10 @@ export class ServerConnection {
   close(): void {
     this.#socket.destroy();
   }
+}
+
+function isBusy(reply: Reply): boolean {
+  return reply instanceof ErrorReply && (reply.code === 'BUSY' || reply.code === 'LOADING');
 }
 
 /** Guesses why a new connection has failed. */

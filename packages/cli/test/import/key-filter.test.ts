@@ -1,0 +1,94 @@
+/** Tests what an import passes on to its sink, and what its verification then expects. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import type { RdbEvent, RdbKey } from '@torc/rdb/events';
+import type { Reply } from '@torc/wire/resp/reply';
+import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
+import { DatabaseMap } from '../../src/import/database-map.ts';
+import { KeyFilter } from '../../src/import/key-filter.ts';
+import { DISCARDING_SINK, type KeySink } from '../../src/import/key-sink.ts';
+import { KeyVerifier } from '../../src/import/key-verifier.ts';
+import { SourceLost } from '../../src/import/source/server-connection.ts';
+import { ImportTally } from '../../src/import/tally.ts';
+import { ImportTarget } from '../../src/import/target/target.ts';
+
+const KEY: RdbKey = { db: 0, name: Buffer.from('key'), expiresAtMs: undefined };
+const BYTES = Buffer.from('x');
+const END: RdbEvent = { kind: 'end' };
+
+function filterInto(sink: KeySink, tally = new ImportTally(assert.fail)): KeyFilter {
+  return new KeyFilter(sink, tally, new DatabaseMap(new Map(), undefined), 1024);
+}
+
+async function* sourceOf(events: readonly RdbEvent[], failure?: Error): AsyncGenerator<readonly RdbEvent[]> {
+  yield events;
+  if (failure !== undefined) throw failure;
+}
+
+/** Returns a target that passes each command to `answer`, instead of connecting. */
+function fakeTarget(context: TestContext, answer: (words: readonly string[]) => Reply): ImportTarget {
+  const target = new ImportTarget({ host: '127.0.0.1', port: 0, credentials: {} }, assert.fail);
+  const connection = {
+    async send(bytes: Uint8Array, commandCount: number): Promise<Reply[]> {
+      const decoder = new ReplyDecoder();
+      decoder.push(bytes);
+      const nextWords = (): string[] => (decoder.next() as Uint8Array[]).map((word) => Buffer.from(word).toString());
+      return Array.from({ length: commandCount }, () => answer(nextWords()));
+    },
+  };
+  context.mock.method(target, 'open', async () => {});
+  context.mock.method(target, 'reroute', async () => {});
+  context.mock.method(target, 'connectionFor', () => connection);
+  return target;
+}
+
+test('a collection that the source broke off is aborted only once, although the filter runs again', async (context) => {
+  const abort = context.mock.fn(() => undefined);
+  const filter = filterInto({ ...DISCARDING_SINK, abort });
+  const start: RdbEvent[] = [
+    { kind: 'begin', key: KEY, type: 'list' },
+    { kind: 'elements', elements: [BYTES] },
+  ];
+  await assert.rejects(filter.run(sourceOf(start, new SourceLost('lost'))), SourceLost);
+  await filter.run(sourceOf([{ kind: 'string', key: KEY, value: BYTES }]));
+  assert.equal(abort.mock.callCount(), 1);
+});
+
+test('a repeated function library is passed on only if its code differs', async () => {
+  const [one, two] = ['#!lua name=lib\nreturn 1', '#!lua name=lib\nreturn 2'];
+  const passed: string[] = [];
+  const library = async (code: Uint8Array): Promise<void> => void passed.push(Buffer.from(code).toString());
+  const events = [one, one, two].map((code): RdbEvent => ({ kind: 'library', code: Buffer.from(code) }));
+  await filterInto({ ...DISCARDING_SINK, library }).run(sourceOf(events));
+  assert.deepEqual(passed, [one, two]);
+});
+
+/** Returns the differences between the keys and an empty target, and the number of keys that the target should have. */
+async function verifyAgainstEmpty(context: TestContext, events: readonly RdbEvent[]): Promise<[string[], number]> {
+  const replies: Record<string, Reply> = { PEXPIRETIME: -2, HMGET: [null], HPEXPIRETIME: [-2], HLEN: 0 };
+  const problems: string[] = [];
+  const tally = new ImportTally((line) => problems.push(line));
+  const target = fakeTarget(context, ([name = '']) => replies[name] ?? null);
+  const verifier = new KeyVerifier(target, tally);
+  await filterInto(verifier, tally).run(sourceOf(events));
+  return [problems, verifier.keyCounts.get(0) ?? 0];
+}
+
+function hashWithFieldExpiry(expiresAtMs: number | undefined): RdbEvent[] {
+  const fields = [{ field: BYTES, value: BYTES, expiresAtMs }];
+  return [{ kind: 'begin', key: KEY, type: 'hash' }, { kind: 'fields', fields }, END];
+}
+
+test('verification does not expect an empty collection, or a hash whose fields have all expired', async (context) => {
+  const events: RdbEvent[] = [{ kind: 'begin', key: KEY, type: 'list' }, END, ...hashWithFieldExpiry(1)];
+  assert.deepEqual(await verifyAgainstEmpty(context, events), [[], 0]);
+});
+
+test('verification accepts a missing hash only if its last field expires meanwhile', async (context) => {
+  context.mock.timers.enable({ apis: ['Date'], now: 1000 });
+  assert.deepEqual((await verifyAgainstEmpty(context, hashWithFieldExpiry(1001)))[0], []);
+  for (const expiresAtMs of [60_000, undefined]) {
+    const [problems] = await verifyAgainstEmpty(context, hashWithFieldExpiry(expiresAtMs));
+    assert.deepEqual(problems, ['db 0, key "key": differs: the target lacks the key']);
+  }
+});
