@@ -1,5 +1,4 @@
 /** The connections of a backup or a restore: to the node that the user named, and directly to leaders if possible. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
@@ -11,12 +10,12 @@ import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { askNode, type NodeEndpoint } from '../ask-node.ts';
 import { CLIENT_PLATFORM } from '../client-platform.ts';
+import { retry, RETRY_POLICIES } from '../retry.ts';
 import { BackupError, Interruption } from './backup-error.ts';
 import { sumBy } from './manifest.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
 const READ_BYTES: number = 512 * 1024;
-const RETRY_DELAYS_MS = [50, 200, 500, 1000, 2000, 4000, 8000, 8000, 8000];
 
 /** The errors that a retry cannot fix. */
 const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL) /;
@@ -149,17 +148,8 @@ export class NodeConnections {
 }
 
 /** Repeats `work` after each `Interruption`, for half a minute. If `progress` has changed, that time begins again. */
-export async function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress = (): number => 0): Promise<T> {
-  for (let [failures, reached] = [0, progress()]; ; failures += 1) {
-    try {
-      return await work(failures > 0);
-    } catch (error) {
-      if (progress() !== reached) [failures, reached] = [0, progress()];
-      const delayMs = RETRY_DELAYS_MS[failures];
-      if (!(error instanceof Interruption) || delayMs === undefined) throw error;
-      await sleep(delayMs);
-    }
-  }
+export function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress?: () => number): Promise<T> {
+  return retry(RETRY_POLICIES.backupNode, (error) => error instanceof Interruption, work, progress);
 }
 
 function payloadBytes(value: unknown): number {

@@ -2,15 +2,14 @@
  * Stores backups in S3-compatible storage, at `s3://bucket/prefix`. The credentials and the endpoint come only from the
  * environment variables that AWS's own tools read. Every file is one object, written with one request.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
 import { type ListObject, S3mini } from 's3mini';
+import { retry, RETRY_POLICIES, type RetryPolicy } from '../retry.ts';
 import { BackupError } from './backup-error.ts';
 import { checkedFetch } from './s3-replies.ts';
 import type { StoredFile, BackupTarget } from './target.ts';
 
 const REQUEST_TIMEOUT_MS = 120_000;
-const RETRY_DELAYS_MS = [200, 1000, 4000];
 const PAGE_KEYS = 1000;
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -20,10 +19,10 @@ export class S3Target implements BackupTarget {
   readonly #client: S3mini;
   /** Empty, or ending in a slash. */
   readonly #prefix: string;
-  readonly #retryDelaysMs: readonly number[];
+  readonly #retryPolicy: RetryPolicy;
 
   /** Throws an `InvalidArgumentError` if the location or the environment is invalid. */
-  constructor(location: string, environment: Environment, retryDelaysMs: readonly number[] = RETRY_DELAYS_MS) {
+  constructor(location: string, environment: Environment, retryPolicy: RetryPolicy = RETRY_POLICIES.objectStore) {
     const variable = (name: string): string | undefined => environment[name]?.trim() || undefined;
     const [bucket = '', ...folders] = location.slice('s3://'.length).split('/').filter(Boolean);
     if (!/^[\w.-]+$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder))) {
@@ -45,7 +44,7 @@ export class S3Target implements BackupTarget {
     const endpoint = new URL(bucket, new URL(service).origin).href;
     this.location = location;
     this.#prefix = folders.map((folder) => `${folder}/`).join('');
-    this.#retryDelaysMs = retryDelaysMs;
+    this.#retryPolicy = retryPolicy;
     this.#client = new S3mini({
       accessKeyId,
       secretAccessKey,
@@ -105,21 +104,21 @@ export class S3Target implements BackupTarget {
 
   /** Repeats a request after a network error, a server error or throttling. All requests are idempotent. */
   async #attempt<T>(verb: string, name: string, request: (key: string) => Promise<T>): Promise<T> {
-    for (let failures = 0; ; failures += 1) {
-      try {
-        return await request(this.#prefix + name);
-      } catch (error) {
-        if (!(error instanceof Error)) throw error;
-        const status = 'status' in error ? Number(error.status) : 500;
-        const delayMs = status >= 500 || status === 429 ? this.#retryDelaysMs[failures] : undefined;
-        if (delayMs === undefined) {
-          const advice = status === 403 ? '; check the AWS_* variables and the permissions of the key' : '';
-          throw new BackupError(
-            `cannot ${verb} ${this.location.replace(/\/+$/, '')}/${name}: ${error.message}${advice}`,
-          );
-        }
-        await sleep(delayMs);
-      }
+    try {
+      return await retry(this.#retryPolicy, isTransient, () => request(this.#prefix + name));
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      const advice = statusOf(error) === 403 ? '; check the AWS_* variables and the permissions of the key' : '';
+      throw new BackupError(`cannot ${verb} ${this.location.replace(/\/+$/, '')}/${name}: ${error.message}${advice}`);
     }
   }
+}
+
+function isTransient(error: unknown): boolean {
+  return error instanceof Error && (statusOf(error) >= 500 || statusOf(error) === 429);
+}
+
+/** A failure without an HTTP status, such as a network error, counts as a server error. */
+function statusOf(error: Error): number {
+  return 'status' in error ? Number(error.status) : 500;
 }

@@ -1,8 +1,8 @@
 /** Reads one database for an export. All its commands only read, so it repeats them while a ring fails over. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { TorcError, type TorcErrorCode } from '@torc/client/api/errors';
 import type { ScriptValue } from '@torc/client/api/script-value';
 import type { Store } from '@torc/client/api/store';
+import { retry, RETRY_POLICIES } from '../retry.ts';
 
 /** A reply of TORC.DUMP. */
 export interface ValuePart {
@@ -16,8 +16,6 @@ export interface ValuePart {
 
 const PAGE_KEYS = 1000;
 const TRANSIENT: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'unknown', 'busy']);
-const RETRY_FOR_MS = 30_000;
-const RETRY_EVERY_MS = 250;
 
 export class ExportSource {
   readonly db: number;
@@ -59,16 +57,15 @@ export class ExportSource {
   }
 
   async #ask(words: readonly (string | number | Uint8Array)[]): Promise<ScriptValue> {
-    const endMs = performance.now() + RETRY_FOR_MS;
-    for (;;) {
-      try {
-        return await this.#store.command(words);
-      } catch (error) {
-        if (!(error instanceof TorcError && TRANSIENT.has(error.code))) throw error;
-        // The client takes every raw command for a write, and its advice on an unknown outcome would mislead.
-        if (performance.now() > endMs) throw new TorcError('unavailable', error.message);
-        await sleep(RETRY_EVERY_MS);
-      }
+    try {
+      return await retry(RETRY_POLICIES.exportNode, isTransient, () => this.#store.command(words));
+    } catch (error) {
+      // The client takes every raw command for a write, and its advice on an unknown outcome would mislead.
+      throw isTransient(error) ? new TorcError('unavailable', error.message) : error;
     }
   }
+}
+
+function isTransient(error: unknown): error is TorcError {
+  return error instanceof TorcError && TRANSIENT.has(error.code);
 }

@@ -5,7 +5,7 @@ import { S3Target } from '../../src/backup/s3-target.ts';
 import { errorDocument, MockS3, type S3Reply } from './mock-s3.ts';
 
 const NAMES = Array.from({ length: 10 }, (_, index) => `folder/${index}`);
-const RETRY_AT_ONCE = [0, 0];
+const RETRY_AT_ONCE = { pausesMs: [0, 0] };
 
 const server = new MockS3();
 const environment = await server.listen();

@@ -1,9 +1,6 @@
 /** An ordinary connection to the source, beside the replica's link. It reconnects when needed. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { retry, RETRY_POLICIES } from '../../retry.ts';
 import { type SourceServer, ServerConnection, SourceLost } from '../source/server-connection.ts';
-
-const PAUSE_MS = 250;
-const GIVE_UP_MS = 300_000;
 
 export class ControlConnection {
   readonly #server: SourceServer;
@@ -35,12 +32,6 @@ export class ControlConnection {
 }
 
 /** Repeats `attempt` while it fails with `SourceLost`, for up to five minutes. */
-export async function retryUntilConnected<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  for (const beganMs = performance.now(); ; await sleep(PAUSE_MS)) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!(error instanceof SourceLost) || performance.now() - beganMs > GIVE_UP_MS) throw error;
-    }
-  }
+export function retryUntilConnected<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  return retry(RETRY_POLICIES.importSource, (error) => error instanceof SourceLost, attempt);
 }

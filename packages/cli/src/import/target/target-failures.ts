@@ -1,6 +1,7 @@
-/** Classifies the target's errors, and paces the retries. `docs/using/errors-and-retries.md` explains the codes. */
+/** Classifies the target's errors, and waits before retries. `docs/using/errors-and-retries.md` explains the codes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { Backoff, RETRY_POLICIES } from '../../retry.ts';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 
 /** A transient failure of the target. */
@@ -19,10 +20,7 @@ const FATAL = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DISKFULL', 'DAMAGED', '
  * overwrite the work of its retry.
  */
 const FENCE_MS = 3500;
-const FIRST_PAUSE_MS = 50;
-const MAX_PAUSE_MS = 1000;
 const NOTE_AFTER_MS = 5000;
-const GIVE_UP_MS = 120_000;
 
 /** Returns the errors among `replies[from, to)`, including those within the reply of EXEC. */
 export function errorsIn(replies: readonly Reply[], from: number, to: number): ErrorReply[] {
@@ -42,9 +40,8 @@ export function retryableFailureOf(errors: readonly ErrorReply[]): RetryableFail
 }
 
 /** The pauses between the attempts to get past one transient failure. */
-export class Backoff {
-  readonly #beganMs = performance.now();
-  #pauseMs = FIRST_PAUSE_MS;
+export class TargetBackoff {
+  readonly #backoff = new Backoff(RETRY_POLICIES.importTarget);
   #note: ((line: string) => void) | undefined;
 
   /** `note` is called once, if the failure lasts. */
@@ -53,17 +50,16 @@ export class Backoff {
   }
 
   async wait({ text, isUncertain }: RetryableFailure): Promise<void> {
-    const elapsedMs = performance.now() - this.#beganMs;
-    if (elapsedMs > GIVE_UP_MS) {
+    const pauseMs = this.#backoff.nextPauseMs();
+    if (pauseMs === undefined) {
       throw new ImportError(
         `the target has failed for two minutes (${stripControlCharacters(text)}): check it with torc status`,
       );
     }
-    if (elapsedMs > NOTE_AFTER_MS) {
+    if (this.#backoff.elapsedMs > NOTE_AFTER_MS) {
       this.#note?.(`the target is failing (${stripControlCharacters(text)}); retrying for up to two minutes`);
       this.#note = undefined;
     }
-    await sleep(isUncertain ? FENCE_MS : this.#pauseMs);
-    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+    await sleep(isUncertain ? FENCE_MS : pauseMs);
   }
 }
