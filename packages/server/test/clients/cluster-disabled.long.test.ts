@@ -11,7 +11,7 @@ import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { RespConnection } from '../differential/pair.ts';
-import { line } from '../differential/reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 import { installPrograms } from './installed.ts';
 
 const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];

@@ -4,7 +4,7 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RespConnection } from '../differential/pair.ts';
 import { SeededRandom } from '../differential/random.ts';
-import { line, type ReplyTree } from '../differential/reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { MemberWithClient } from '../support/member-with-client.ts';
 import { StandaloneNode } from '../support/standalone-node.ts';
 

@@ -5,7 +5,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { ConnectionPair, type CommandToSend } from '../differential/pair.ts';
 import { SeededRandom } from '../differential/random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { line, type ReplyTree } from '../differential/reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
 let pair: ConnectionPair;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { RespConnection } from '../differential/pair.ts';
-import { line, type ReplyTree } from '../differential/reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
 const MAX = '18446744073709551615';

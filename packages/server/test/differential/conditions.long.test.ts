@@ -10,7 +10,7 @@ import { MemberWithClient } from '../support/member-with-client.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { line } from './reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 
 const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 const VALKEY = findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9');

@@ -8,7 +8,7 @@ import { StandaloneNode } from '../support/standalone-node.ts';
 import { type RespConnection, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { line } from './reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 
 const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 

@@ -6,7 +6,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { RespConnection, ConnectionPair } from './pair.ts';
-import { line } from './reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 
 const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 

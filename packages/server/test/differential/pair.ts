@@ -5,7 +5,7 @@ import { keyArguments } from '@torc/commands/table/keys';
 import { argsFrom } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { encode } from '@torc/testkit/clients/raw-client';
-import { TreeReader, type ReplyTree } from './reply-tree.ts';
+import { TreeReader, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 export type CommandToSend = readonly (string | Uint8Array)[];
 

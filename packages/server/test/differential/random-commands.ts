@@ -6,7 +6,7 @@ import { suiteOf } from './collections/suites.ts';
 import type { Coverage } from './coverage.ts';
 import { ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
-import { line, type ReplyTree } from './reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { isTorcOnly, RULES } from './rules.ts';
 
 /**

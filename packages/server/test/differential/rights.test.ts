@@ -15,7 +15,7 @@ import { randomCommand } from './arguments.ts';
 import { ConnectionPair, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { line } from './reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 import { isTorcOnly } from './rules.ts';
 
 const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isTorcOnly(name));

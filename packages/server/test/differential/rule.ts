@@ -1,5 +1,5 @@
 /** The type of an exception to the byte-for-byte comparison of replies, and the exceptions that commands share. */
-import { line, shapeOf, type ReplyTree } from './reply-tree.ts';
+import { line, shapeOf, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 export interface DifferenceRule {
   /** The reason for the difference, in one sentence. */

@@ -3,7 +3,7 @@
  * no two servers can agree, such as the time.
  */
 import { isNewerThanRedis7, SUITES } from './collections/suites.ts';
-import { line, type ReplyTree } from './reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { type DifferenceRule, sameKind, sameShape, UNORDERED } from './rule.ts';
 
 /**

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import type { Coverage } from './coverage.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
-import { line, type ReplyTree } from './reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { RULES } from './rules.ts';
 
 export interface ScenarioContext {

@@ -7,7 +7,7 @@ import { StandaloneNode } from '../support/standalone-node.ts';
 import { ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { line } from './reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 
 const ELEMENTS = Array.from({ length: 30 }, (_, n) => (n * 7) % 31);
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { RespConnection } from '../differential/pair.ts';
-import { line, type ReplyTree } from '../differential/reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 test('each keyspace event is delivered on exactly one node, and a published message on all', {
   skip: skipUnlessTorc,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { sha1Hex } from '@torc/base/sha1';
 import { RespConnection } from '../differential/pair.ts';
-import { line } from '../differential/reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 import { InProcessRing } from '../support/in-process-ring.ts';
 
 /** Enough keys that every node leads some of them. */

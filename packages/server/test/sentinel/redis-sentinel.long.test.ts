@@ -13,7 +13,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { RespConnection } from '../differential/pair.ts';
-import { line } from '../differential/reply-tree.ts';
+import { line } from '@torc/testkit/clients/reply-tree';
 
 const LIMIT_MS = 120_000;
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Coverage } from '../coverage.ts';
 import { type RespConnection, ConnectionPair, type PairOfReplies } from '../pair.ts';
 import { SeededRandom } from '../random.ts';
-import { line, type ReplyTree } from '../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { RULES } from '../rules.ts';
 import { directStep, BatchGenerator, commandsOf, type BatchStep } from './batch.ts';
 import type { Suite, CommandWords } from './suite.ts';

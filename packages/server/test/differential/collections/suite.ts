@@ -1,7 +1,7 @@
 /** Describes how to generate and compare the commands of one data type. All text is Latin-1, one character a byte. */
 import type { Command, CommandGroup } from '@torc/commands/command';
 import type { SyntaxArgument } from '@torc/commands/table/syntax';
-import type { ReplyTree } from '../reply-tree.ts';
+import type { ReplyTree } from '@torc/testkit/clients/reply-tree';
 import type { DifferenceRule } from '../rule.ts';
 import type { ArgumentGenerator } from './argument-generator.ts';
 

@@ -1,6 +1,6 @@
 /** Compares the CLUSTER subcommands with a single-node Redis Cluster. */
 import assert from 'node:assert/strict';
-import { line, shapeOf } from '../reply-tree.ts';
+import { line, shapeOf } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 /** Against a Redis of one node with `cluster-enabled yes`, which has all slots. */

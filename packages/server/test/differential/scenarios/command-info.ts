@@ -1,7 +1,7 @@
 /** Checks that COMMAND describes each command exactly as Redis does. */
 import assert from 'node:assert/strict';
 import { ARITY_CHANGED_SINCE_7_0, suiteOf } from '../collections/suites.ts';
-import { line, type ReplyTree } from '../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 import { isTorcOnly } from '../rules.ts';
 

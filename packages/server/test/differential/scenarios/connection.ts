@@ -1,6 +1,6 @@
 /** Compares the commands that change connection state: HELLO, AUTH, RESET, QUIT and CLIENT REPLY. */
 import assert from 'node:assert/strict';
-import { line, type ReplyTree } from '../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 export const CONNECTION_SCENARIO: Scenario = {

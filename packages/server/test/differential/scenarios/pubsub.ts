@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { KEYS, randomCommand } from '../arguments.ts';
 import type { RespConnection, CommandToSend } from '../pair.ts';
 import { SeededRandom } from '../random.ts';
-import { line, type ReplyTree } from '../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario, type ScenarioContext } from '../scenario.ts';
 import { RANDOM_RUN_COMMANDS } from '../random-commands.ts';
 

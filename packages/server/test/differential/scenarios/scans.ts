@@ -1,7 +1,7 @@
 /** Compares SCAN with various options, as well as KEYS, RANDOMKEY, DBSIZE, FLUSHDB and FLUSHALL. */
 import assert from 'node:assert/strict';
 import type { CommandToSend } from '../pair.ts';
-import type { ReplyTree } from '../reply-tree.ts';
+import type { ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, scanAll, type Scenario } from '../scenario.ts';
 
 export const SCAN_SCENARIO: Scenario = {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { sha1Hex } from '@torc/base/sha1';
 import { COMMANDS } from '../../../src/admin/server-commands.ts';
-import { line, type ReplyTree } from '../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 /** Calls the command in `args`, and returns its error or `ran`. */

@@ -1,7 +1,7 @@
 /** Compares the server commands for configuration, statistics, the slow log and snapshots. */
 import assert from 'node:assert/strict';
 import { COMMANDS } from '../../../src/admin/server-commands.ts';
-import { line, type ReplyTree } from '../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 export const SERVER_SCENARIO: Scenario = {

@@ -1,5 +1,5 @@
 /** Generates and compares the commands on sets. */
-import type { ReplyTree } from '../../reply-tree.ts';
+import type { ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { sameShape, scanPageRule, UNORDERED } from '../../rule.ts';
 import type { ArgumentGenerator } from '../argument-generator.ts';
 import type { Suite } from '../suite.ts';

@@ -1,5 +1,5 @@
 /** Generates and compares the commands on sorted sets. */
-import { line, type ReplyTree } from '../../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { type DifferenceRule, sameShape, scanPageRule } from '../../rule.ts';
 import type { ArgumentGenerator } from '../argument-generator.ts';
 import type { Suite, CommandWords } from '../suite.ts';

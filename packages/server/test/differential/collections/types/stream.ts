@@ -2,7 +2,7 @@
  * Generates and compares the commands on streams. IDs from the clock, and approximate trimming that removes entries,
  * are tested in `server/test/collections/streams.long.test.ts`.
  */
-import { line, type ReplyTree } from '../../reply-tree.ts';
+import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import type { DifferenceRule } from '../../rule.ts';
 import type { ArgumentGenerator } from '../argument-generator.ts';
 import type { Suite, CommandWords } from '../suite.ts';
