@@ -76,7 +76,7 @@ export const layers: readonly Layer[] = [
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
     imports: ['lua', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
-    testsMay: ['sim'],
+    testsMay: ['sim', 'server'],
     pure: true,
   },
   {

@@ -1,27 +1,27 @@
 /**
- * Parses the command examples in `command-examples.txt`. Each request follows `> `, and is followed by its reply as
- * redis-cli prints it. `…` stands for text that varies between calls.
+ * The examples of the command reference. `command-examples.txt` is a transcript with one case for each command, in
+ * which `…` stands for text that varies between calls.
  *
  * A command name may have a tag. `[newer]` means that the example needs Redis 8.8 instead of 7.0. `[Torc]` means that
  * standalone Redis replies differently. `[ring]` means that the command is meant for members of a cluster.
  */
 import { readFileSync } from 'node:fs';
-
-export interface RequestAndReply {
-  readonly request: string;
-  readonly reply: string;
-}
+import { type Exchange, parseTranscript } from '@torc/testkit/clients/transcript';
 
 export interface CommandExample {
   /** The command's name in the command table, such as `client|id`. */
   readonly command: string;
   readonly where: 'anywhere' | 'newer' | 'Torc' | 'ring';
-  readonly exchanges: readonly RequestAndReply[];
+  readonly exchanges: readonly Exchange[];
 }
 
-export const EXAMPLES: readonly CommandExample[] = parse(
+export const EXAMPLES: readonly CommandExample[] = parseTranscript(
   readFileSync(new URL('command-examples.txt', import.meta.url), 'utf8'),
-);
+).map(({ title, tags: [where = 'anywhere'], exchanges }) => ({
+  command: title.toLowerCase().replace(' ', '|'),
+  where: where as CommandExample['where'],
+  exchanges,
+}));
 
 /** Formats an example's requests and replies as they appear in the examples file and in the command reference. */
 export function exampleText({ exchanges }: CommandExample): string {
@@ -36,23 +36,4 @@ export function expectedOutput({ exchanges }: CommandExample): RegExp {
     return /^P?TTL /.test(request) ? pattern.replace(/(?<!-)\b\d{3,}$/, '\\d+') : pattern;
   });
   return new RegExp(`^${replies.join('\\s+')}\\s*$`);
-}
-
-function parse(text: string): CommandExample[] {
-  return text
-    .split(/^## /m)
-    .slice(1)
-    .map((section) => {
-      const [head = '', ...rest] = section.trimEnd().split('\n');
-      const [, name = '', where = 'anywhere'] = /^(.*?)(?: \[(\w+)\])?$/.exec(head) ?? [];
-      const exchanges = rest
-        .join('\n')
-        .split(/^> /m)
-        .slice(1)
-        .map((exchange) => {
-          const [request = '', ...reply] = exchange.trimEnd().split('\n');
-          return { request, reply: reply.join('\n') };
-        });
-      return { command: name.toLowerCase().replace(' ', '|'), where: where as CommandExample['where'], exchanges };
-    });
 }
