@@ -3,9 +3,11 @@
  * totals. With CI=true a skipped test is a failure, because a skip in CI would go unnoticed.
  */
 import { parseArgs } from 'node:util';
+import { root } from '../root.ts';
 import { stopAll } from './command.ts';
 import { type DeepTests, InvalidPart, parsePart, splitIntoParts } from './rotation.ts';
 import { schedule, type FinishedStep } from './schedule.ts';
+import { currentCommit, seedVariables } from './seeds.ts';
 import { selectSteps, UnknownStep, stepsUpToTier, type Step } from './step.ts';
 import { deepTier, allSteps } from './steps.ts';
 import { emptyTestCounts, addTestCounts, summaryLine, type TestCounts } from './tally.ts';
@@ -51,8 +53,7 @@ async function main(): Promise<number> {
   const tier = values.deep || part !== undefined ? 'deep' : values.long ? 'long' : 'short';
   // In the longer test tiers, randomized tests run four times as many rounds by default.
   if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
-  // A fixed seed, so that a failure is due to the change being tested. `test:deep` uses a fresh seed.
-  process.env['TORC_SEED'] ??= '1';
+  Object.assign(process.env, seedVariables(process.env['TORC_SEED'], currentCommit(root)));
   const chosen = values.only === undefined ? stepsUpToTier(steps, tier) : selectSteps(steps, values.only.split(','));
   return runGate(chosen, values.verbose);
 }

@@ -28,11 +28,11 @@ import { TOOL_COMMANDS_SCENARIO } from './scenarios/tools.ts';
 import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { WHOLE_DATABASE_SCENARIO } from './scenarios/whole-database.ts';
 import { ACL_SCENARIO } from './scenarios/users.ts';
-import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { SEED } from './seed.ts';
 
 const seeds = Number(process.env['TORC_DIFFERENTIAL_SEEDS'] ?? 2);
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 4000);
-const firstSeed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 
 /** Commands that are expected to return only errors. These include container commands called without a subcommand. */
 const ONLY_ERRORS: ReadonlySet<string> = new Set([
@@ -104,7 +104,7 @@ describe('Torc and redis-server give the same replies', { skip }, () => {
       });
     }
 
-    for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
+    for (let seed = SEED; seed < SEED + seeds; seed += 1) {
       test(`RESP${protocol}, ${commands} random commands, seed ${seed}`, async () => {
         const lines = [await RespConnection.open(torc.port), await RespConnection.open(redis.port)];
         for (const one of lines) {
@@ -127,9 +127,11 @@ describe('Torc and redis-server give the same replies', { skip }, () => {
     });
   }
 
-  test('every command of the command table was compared', (context) => {
-    const rows = Coverage.rows();
-    context.diagnostic(`${rows.length} rows, ${coverage.total} replies compared, first seed ${firstSeed}`);
-    assert.deepEqual(coverage.missing(ONLY_ERRORS), []);
+  test(`every command of the command table was compared, seed ${SEED}`, async (context) => {
+    const uncovered = (): string[] => coverage.missing(ONLY_ERRORS);
+    const between = { torcPorts: [torc.port], redisPort: redis.port, seed: SEED, coverage };
+    assert.deepEqual(await compareUntilCovered(between, uncovered), []);
+    assert.deepEqual(uncovered(), []);
+    context.diagnostic(`${Coverage.rows().length} rows, ${coverage.total} replies compared`);
   });
 });

@@ -9,6 +9,7 @@ import { type RespConnection, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from '@torc/testkit/clients/reply-tree';
+import { SEED } from './seed.ts';
 
 const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
 
@@ -92,7 +93,7 @@ async function events(subscriber: RespConnection): Promise<string[]> {
   return found;
 }
 
-describe('hash field expiry matches Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => {
+describe(`hash field expiry matches Redis 8.8, seed ${SEED}`, { skip: skipUnlessTorc || REDIS.missing }, () => {
   let standalone: StandaloneNode;
   let ring: MemberWithClient;
   let redis: RedisProcess;
@@ -106,7 +107,7 @@ describe('hash field expiry matches Redis 8.8', { skip: skipUnlessTorc || REDIS.
   after(() => Promise.all([standalone, ring, redis].map((server) => server[Symbol.asyncDispose]())));
 
   async function compareCalls(pair: ConnectionPair, rounds: number, subscriber?: ConnectionPair): Promise<void> {
-    const random = new SeededRandom(Number(process.env['TORC_SEED'] ?? rounds));
+    const random = new SeededRandom(SEED);
     for (let round = 0; round < rounds; round += 1) {
       const calls = Array.from({ length: 4 }, () => (random.chance(70) ? expiryCall(random) : otherCall(random)));
       await assertAlike(pair, [...(round % 3 === 0 ? [['MULTI'], ...calls, ['EXEC']] : calls), ...INSPECTION], calls);

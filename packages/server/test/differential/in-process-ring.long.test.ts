@@ -26,10 +26,10 @@ import { SERVER_SCENARIO } from './scenarios/server.ts';
 import { TOOL_COMMANDS_SCENARIO } from './scenarios/tools.ts';
 import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
 import { ACL_SCENARIO } from './scenarios/users.ts';
-import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { SEED } from './seed.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
-const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 
 const SCRIPTS = [
   CONNECTION_SCENARIO,
@@ -80,7 +80,7 @@ describe('an in-process ring and redis-server give the same replies', {
 
     for (const isTagged of [true, false]) {
       const where = isTagged ? 'in one slot' : 'across slots';
-      test(`RESP${protocol}, ${commands} random commands ${where}, seed ${seed}`, async () => {
+      test(`RESP${protocol}, ${commands} random commands ${where}, seed ${SEED}`, async () => {
         for (const port of [node.port, redis.port]) {
           const line = await RespConnection.open(port);
           await line.send([['FLUSHALL']]);
@@ -88,18 +88,25 @@ describe('an in-process ring and redis-server give the same replies', {
         }
         const rows = isTagged ? RANDOM_RUN_COMMANDS : RANDOM_RUN_COMMANDS.filter(({ name }) => !TOGETHER.has(name));
         const between = { torcPorts: [node.port], redisPort: redis.port, rows, isTagged };
-        const problems = await compareRandomCommands({ ...between, seed, commands, protocol, coverage, goesOn: false });
-        assert.deepEqual(problems, [], `TORC_SEED=${seed} repeats it\n${problems.join('\n')}`);
+        const problems = await compareRandomCommands({
+          ...between,
+          seed: SEED,
+          commands,
+          protocol,
+          coverage,
+          goesOn: false,
+        });
+        assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
       });
     }
   }
 
-  test('every command that has keys was compared', () => {
-    const missing = new Set(coverage.missing(new Set()));
+  test(`every command that has keys was compared, seed ${SEED}`, async () => {
     const keyed = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ keys }) => keys[0] > 0);
-    assert.deepEqual(
-      keyed.filter(({ name }) => missing.has(name) && !isTorcOnly(name)).map(({ name }) => name),
-      [],
-    );
+    const uncovered = (): string[] =>
+      coverage.missing(new Set()).filter((name) => keyed.some((row) => row.name === name) && !isTorcOnly(name));
+    const between = { torcPorts: [node.port], redisPort: redis.port, seed: SEED, coverage, isTagged: true };
+    assert.deepEqual(await compareUntilCovered(between, uncovered), []);
+    assert.deepEqual(uncovered(), []);
   });
 });

@@ -17,9 +17,9 @@ import { ProgramGenerator } from './lua/programs.ts';
 import { tableMutationProgram } from './lua/table-histories.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { SEED } from './seed.ts';
 
 const caseCount = Number(process.env['TORC_LUA_CASES'] ?? 1000);
-const seed = Number(process.env['TORC_SEED'] ?? 1);
 
 /** Runs the code in ARGV[1], and describes its results or its error in a way that does not depend on key order. */
 const HARNESS = `
@@ -82,7 +82,7 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
       return torc === expected ? [] : `${code}\n  torc:  ${JSON.stringify(torc)}\n  redis: ${JSON.stringify(expected)}`;
     });
     const shortest = differences.sort((a, b) => a.length - b.length).slice(0, 3);
-    assert.ok(differences.length === 0, `seed ${seed}: ${differences.length} differences\n${shortest.join('\n')}`);
+    assert.ok(differences.length === 0, `seed ${SEED}: ${differences.length} differences\n${shortest.join('\n')}`);
     return replies;
   }
 
@@ -105,7 +105,7 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
   });
 
   test('on generated programs', async () => {
-    const random = new SeededRandom(seed);
+    const random = new SeededRandom(SEED);
     const outcomes = await compare(Array.from({ length: caseCount }, () => new ProgramGenerator(random).program()));
     assert.ok(
       outcomes.filter((outcome) => outcome.endsWith('} true')).length > caseCount / 2,
@@ -114,7 +114,7 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
   });
 
   test('on the order of keys and the length of tables with holes', async () => {
-    const random = new SeededRandom(seed);
+    const random = new SeededRandom(SEED);
     const outcomes = await compare(Array.from({ length: caseCount }, () => tableMutationProgram(random)));
     assert.deepEqual(
       outcomes.filter((outcome) => !outcome.startsWith('true')),
@@ -124,7 +124,7 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
 
   for (const [name, generate] of Object.entries(LIBRARY_CALLS)) {
     test(`on generated calls of ${name}`, async () => {
-      const random = new SeededRandom(seed);
+      const random = new SeededRandom(SEED);
       const outcomes = await compare(Array.from({ length: caseCount }, () => generate(random)));
       assert.ok(
         outcomes.filter((outcome) => outcome.startsWith('true')).length > caseCount / 4,

@@ -32,6 +32,10 @@ const NOT_IN_MULTI: ReadonlySet<string> = new Set(['keys', 'randomkey']);
 const CONNECTIONS = 3;
 const BATCH = 25;
 
+/** The limits of `compareUntilCovered`. */
+const EXTRA_ROUNDS = 30;
+const EXTRA_ROUND_COMMANDS = 200;
+
 interface Talk {
   readonly pair: ConnectionPair;
   /** The commands queued since MULTI, or `undefined` outside a transaction. */
@@ -97,6 +101,32 @@ export async function compareRandomCommands(options: RandomRunOptions): Promise<
     for (const { pair } of talks) pair[Symbol.dispose]();
   }
   return problems;
+}
+
+/**
+ * Sends further random calls of the commands that `uncovered` names, until it names none. Without this, it would depend
+ * on the seed whether a command that is rarely chosen, or rarely valid, has ever succeeded.
+ */
+export async function compareUntilCovered(
+  options: Omit<RandomRunOptions, 'rows' | 'commands' | 'protocol' | 'goesOn'>,
+  uncovered: () => readonly string[],
+): Promise<string[]> {
+  using pair = await ConnectionPair.open(options.torcPorts[0] as number, options.redisPort, 2);
+  await pair.one('FLUSHALL');
+  for (let round = 0; round < EXTRA_ROUNDS && uncovered().length > 0; round += 1) {
+    // SET and DEL are included because some commands need a key that exists, and others a key that does not.
+    const names = new Set([...uncovered(), 'set', 'del']);
+    const problems = await compareRandomCommands({
+      ...options,
+      rows: RANDOM_RUN_COMMANDS.filter(({ name }) => names.has(name)),
+      seed: options.seed + round,
+      commands: EXTRA_ROUND_COMMANDS,
+      protocol: 2,
+      goesOn: false,
+    });
+    if (problems.length > 0) return problems;
+  }
+  return [];
 }
 
 /** Compares the data stored in both servers. A command may give the same reply on both, yet leave different data. */

@@ -17,10 +17,10 @@ import { ERROR_PRECEDENCE_SCENARIO } from './scenarios/error-precedence.ts';
 import { CROSS_SLOT_SCENARIO, RING_SCRIPTS_SCENARIO } from './scenarios/ring.ts';
 import { SCAN_SCENARIO } from './scenarios/scans.ts';
 import { TRANSACTIONS_SCENARIO } from './scenarios/transactions.ts';
-import { compareRandomCommands, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { compareRandomCommands, compareUntilCovered, RANDOM_RUN_COMMANDS } from './random-commands.ts';
+import { SEED } from './seed.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
-const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 
 /**
  * The commands that are sent between nodes, each of which must be compared. CLUSTER commands are left to a separate
@@ -60,25 +60,34 @@ describe('a ring of three and redis-server give the same replies', {
       });
     }
 
-    test(`RESP${protocol}, ${commands} random commands spread over the nodes, seed ${seed}`, async () => {
+    test(`RESP${protocol}, ${commands} random commands spread over the nodes, seed ${SEED}`, async () => {
       for (const port of [ring.node(1).port, redis.port]) {
         const line = await RespConnection.open(port);
         await line.send([['FLUSHALL']]);
         line.socket.destroy();
       }
       const between = { torcPorts: ring.ports, redisPort: redis.port, rows: RANDOM_RUN_COMMANDS, isTagged: true };
-      const problems = await compareRandomCommands({ ...between, seed, commands, protocol, coverage, goesOn: false });
-      assert.deepEqual(problems, [], `TORC_SEED=${seed} repeats it\n${problems.join('\n')}`);
+      const problems = await compareRandomCommands({
+        ...between,
+        seed: SEED,
+        commands,
+        protocol,
+        coverage,
+        goesOn: false,
+      });
+      assert.deepEqual(problems, [], `TORC_SEED=${SEED} repeats it\n${problems.join('\n')}`);
     });
   }
 
-  test('every command that a ring supports was compared', (context) => {
-    context.diagnostic(`${CARRIED.length} carried, ${coverage.total} replies compared, seed ${seed}`);
+  test(`every command that a ring supports was compared, seed ${SEED}`, async (context) => {
     // No script runs long here, so there is none to kill.
-    const missing = new Set(coverage.missing(new Set(['script|kill', 'function|kill'])));
-    assert.deepEqual(
-      CARRIED.filter(({ name }) => missing.has(name)).map(({ name }) => name),
-      [],
-    );
+    const uncovered = (): string[] =>
+      coverage
+        .missing(new Set(['script|kill', 'function|kill']))
+        .filter((name) => CARRIED.some((row) => row.name === name));
+    const between = { torcPorts: ring.ports, redisPort: redis.port, seed: SEED, coverage, isTagged: true };
+    assert.deepEqual(await compareUntilCovered(between, uncovered), []);
+    assert.deepEqual(uncovered(), []);
+    context.diagnostic(`${CARRIED.length} carried, ${coverage.total} replies compared`);
   });
 });

@@ -13,7 +13,9 @@ import { StandaloneNode } from '../../support/standalone-node.ts';
 import { Coverage } from '../coverage.ts';
 import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
+import type { Suite } from './suite.ts';
 import { rowsOf, SUITES } from './suites.ts';
+import { SEED } from '../seed.ts';
 
 type Servers = AsyncDisposable & Pick<SuiteRunOptions, 'torcPorts' | 'beforeBatch'>;
 
@@ -26,6 +28,9 @@ interface Setup {
 }
 
 const REDIS_8 = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
+
+const EXTRA_ROUNDS = 20;
+const EXTRA_CALLS_EACH = 35;
 
 const TINY = { treeSizes: TINY_TREE_SIZES };
 
@@ -51,7 +56,6 @@ function isSelected(variable: string, name: string): boolean {
   return process.env[variable]?.split(',').includes(name) ?? true;
 }
 
-const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 const suites = SUITES.filter(
   (suite) => isSelected('TORC_DIFFERENTIAL_GROUPS', suite.group) && rowsOf(suite).length > 0,
 );
@@ -67,6 +71,8 @@ describe('collection commands match redis-server', { skip: skipUnlessTorc || red
     if (REDIS_8.missing === false) redis8 = await RedisProcess.startProgram(REDIS_8.program, '--hz', '500');
   });
   after(() => Promise.all([redis7[Symbol.asyncDispose](), redis8?.[Symbol.asyncDispose]()]));
+  const redisPortFor = ({ needsRedis8 }: Suite): number =>
+    (needsRedis8 === true ? (redis8 as RedisProcess) : redis7).port;
 
   for (const setup of setups) {
     describe(`${setup.name} setup, RESP${setup.protocol}`, () => {
@@ -80,15 +86,15 @@ describe('collection commands match redis-server', { skip: skipUnlessTorc || red
         const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? setup.callsEach * rowsOf(suite).length);
         const { needsRedis8 = false } = suite;
         test(
-          `${commands} random ${suite.group} commands give the same results, seed ${seed}`,
+          `${commands} random ${suite.group} commands give the same results, seed ${SEED}`,
           { skip: needsRedis8 && REDIS_8.missing },
           () =>
             runSuite({
               ...servers,
               suite,
-              redisPort: (needsRedis8 ? (redis8 as RedisProcess) : redis7).port,
+              redisPort: redisPortFor(suite),
               protocol: setup.protocol,
-              seed,
+              seed: SEED,
               stream: SETUPS.indexOf(setup),
               commands,
               coverage,
@@ -99,8 +105,26 @@ describe('collection commands match redis-server', { skip: skipUnlessTorc || red
     });
   }
 
-  test('every command succeeded at least once', { skip: setups.length < SETUPS.length || REDIS_8.missing }, () => {
-    const names = suites.flatMap(rowsOf).map(({ name }) => name);
-    assert.deepEqual(coverage.missing(new Set(), names), []);
+  const isPartial = setups.length < SETUPS.length;
+  test(`every command succeeded at least once, seed ${SEED}`, { skip: isPartial || REDIS_8.missing }, async () => {
+    await using servers = await standalone({}, false);
+    for (const suite of suites) {
+      const names = rowsOf(suite).map(({ name }) => name);
+      // With an unlucky seed, a command that is rarely valid has only failed so far, and its suite runs for longer.
+      for (let round = 0; round < EXTRA_ROUNDS && coverage.missing(new Set(), names).length > 0; round += 1) {
+        await runSuite({
+          torcPorts: servers.torcPorts,
+          suite,
+          redisPort: redisPortFor(suite),
+          protocol: 2,
+          seed: SEED,
+          stream: SETUPS.length + round,
+          commands: EXTRA_CALLS_EACH * names.length,
+          coverage,
+          comparesEvents: true,
+        });
+      }
+      assert.deepEqual(coverage.missing(new Set(), names), []);
+    }
   });
 });
