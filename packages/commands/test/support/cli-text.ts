@@ -29,7 +29,7 @@ export function argumentsOf(request: string): Buffer[] {
   });
 }
 
-/** Formats a reply. Unlike redis-cli, it distinguishes the two nulls of RESP2 from each other, and pushes from arrays. */
+/** Formats a reply. Unlike redis-cli, it distinguishes the three nulls, and pushes from arrays. */
 export function formatReply({ kind, text, parts }: ReplyTree): string {
   if (text === undefined) return kind === '*' ? '(nil array)' : '(nil)';
   if (kind === '_') return '(null)';
