@@ -55,6 +55,19 @@ const RESULTS: readonly (readonly [source: string, ...results: Value[]])[] = [
     5,
   ],
   ['return loadstring("return ... + 1")(1)', 2],
+  // Lua reads a local variable when the operation runs, so after the calls in its other operands.
+  ['local n, t = 0, {} local function f() n = n + 1 return n end t[n] = f() return t[0], t[1]', undefined, 1],
+  ['local n, t = 0, {} local function f() n = n + 1 return n end t[n], t.x = f(), f() return t[0], t[2]', undefined, 1],
+  [
+    'local n = 0 local function f() n = n + 1 return n end return n + f(), n == f(), n .. f(), n and f()',
+    2,
+    true,
+    '23',
+    4,
+  ],
+  ['local t = {1} local function f() t = {2} return 1 end return t[f()]', 2],
+  ['local n = 0 local function f() n = n + 1 return n end return next({[n] = f()})', 1, 1],
+  ['local n = 0 local function f() n = n + 1 return n end return (function() return n + f() end)()', 1],
 ];
 
 const ERRORS: readonly (readonly [source: string, message: string])[] = [

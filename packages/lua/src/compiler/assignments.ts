@@ -5,7 +5,7 @@ import type { Assignment, Expression, Reference, Target, Variable } from '../syn
 import { compileList } from './calls.ts';
 import { NORMAL_COMPLETION, siteOf, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
 import { writeIndex } from './tables.ts';
-import { compileBox, declareLocal, isBoxed } from './variables.ts';
+import { compileBox, declareLocal, isBoxed, isReadLate } from './variables.ts';
 
 /** The target of an assignment. Its table and key are evaluated before the values, and are `nil` for a variable. */
 interface Place {
@@ -52,7 +52,7 @@ export function compileAssignment(compiler: Compiler, node: Assignment): Compile
   }
   const valueOf = compiler.expression(value);
   if (target.kind === 'variable') return writeVariable(target, valueOf);
-  const { objectOf, keyOf, write } = compilePlace(compiler, target, node.line);
+  const { objectOf, keyOf, write } = compilePlace(compiler, target, node.line, []);
   return (frame) => {
     write(frame, objectOf(frame), keyOf(frame), valueOf(frame));
     return NORMAL_COMPLETION;
@@ -60,7 +60,7 @@ export function compileAssignment(compiler: Compiler, node: Assignment): Compile
 }
 
 function compileMultipleAssignment(compiler: Compiler, { targets, values, line }: Assignment): CompiledStatement {
-  const places = targets.map((target) => compilePlace(compiler, target, line));
+  const places = targets.map((target, at) => compilePlace(compiler, target, line, targets.slice(at + 1)));
   const valuesOf = compileList(compiler, values);
   return (frame) => {
     const operands: Value[] = [];
@@ -74,7 +74,8 @@ function compileMultipleAssignment(compiler: Compiler, { targets, values, line }
   };
 }
 
-function compilePlace(compiler: Compiler, target: Target, line: number): Place {
+/** `laterTargets` are the statement's targets to the right of this one, which are assigned before it. */
+function compilePlace(compiler: Compiler, target: Target, line: number, laterTargets: readonly Target[]): Place {
   if (target.kind === 'variable') {
     const boxOf = isBoxed(target.variable) ? compileBox(target) : undefined;
     const write: Place['write'] = (frame, _object, _key, value) => {
@@ -86,7 +87,15 @@ function compilePlace(compiler: Compiler, target: Target, line: number): Place {
   const site = siteOf(compiler, line, target.kind === 'index' ? [target.object] : []);
   const write: Place['write'] = (frame, object, key, value) => writeIndex(frame, site, object, key, value);
   if (target.kind === 'global') return { objectOf: (frame) => frame.runtime.globals, keyOf: () => target.name, write };
-  return { objectOf: compiler.expression(target.object), keyOf: compiler.expression(target.key), write };
+  const [objectOf, keyOf] = [compiler.expression(target.object), compiler.expression(target.key)];
+  // Lua does copy a variable that the statement itself is about to assign.
+  const isLate = (node: Expression): boolean =>
+    isReadLate(node) && !laterTargets.some((later) => later.kind === 'variable' && later.variable === node.variable);
+  const [isObjectLate, isKeyLate] = [isLate(target.object), isLate(target.key)];
+  if (!isObjectLate && !isKeyLate) return { objectOf, keyOf, write };
+  const writeLate: Place['write'] = (frame, object, key, value) =>
+    writeIndex(frame, site, isObjectLate ? objectOf(frame) : object, isKeyLate ? keyOf(frame) : key, value);
+  return { objectOf, keyOf, write: writeLate };
 }
 
 function writeVariable(target: Reference, valueOf: CompiledExpression): CompiledStatement {

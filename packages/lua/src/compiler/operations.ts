@@ -10,7 +10,7 @@ import { isTruthy, type Value } from '../runtime/values.ts';
 import type { Binary, Concatenation, Unary } from '../syntax/tree.ts';
 import { compileList } from './calls.ts';
 import { constantName, siteOf, type Compiler, type CompiledExpression } from './code.ts';
-import { compileUnmeteredRead } from './variables.ts';
+import { compileOperands, compileUnmeteredRead } from './variables.ts';
 
 const BINARY: Readonly<
   Record<
@@ -89,10 +89,18 @@ const BINARY: Readonly<
 };
 
 export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): CompiledExpression {
+  const site = siteOf(compiler, line, [left, right]);
+  const operation = BINARY[operator];
+  if (operator === 'and' || operator === 'or') {
+    return operation(compiler.expression(left), compiler.expression(right), site);
+  }
   // A comparison with a short constant reads the bytes of a string only if that is just as short.
   const isShortComparison = (operator === '==' || operator === '~=') && constantName(right) !== undefined;
-  const leftOf = isShortComparison && left.kind === 'variable' ? compileUnmeteredRead(left) : compiler.expression(left);
-  return BINARY[operator](leftOf, compiler.expression(right), siteOf(compiler, line, [left, right]));
+  if (isShortComparison && left.kind === 'variable') {
+    return operation(compileUnmeteredRead(left), compiler.expression(right), site);
+  }
+  const [leftOf, rightOf] = compileOperands(compiler, left, right);
+  return operation(leftOf, rightOf, site);
 }
 
 export function compileUnary(compiler: Compiler, { operator, operand, line }: Unary): CompiledExpression {

@@ -8,6 +8,7 @@ import type { Global, Index, TableConstructor } from '../syntax/tree.ts';
 import { compileMultiValue, compileList } from './calls.ts';
 import { constantName, siteOf, type Compiler, type CompiledExpression } from './code.ts';
 import { FieldReader } from './field-reader.ts';
+import { compileOperands } from './variables.ts';
 
 /** Lua stores the positional items of a constructor in batches, each of which overrides earlier keyed fields. */
 const ITEMS_PER_BATCH = 50;
@@ -18,14 +19,13 @@ export function compileGlobal(compiler: Compiler, node: Global): CompiledExpress
 }
 
 export function compileIndex(compiler: Compiler, node: Index): CompiledExpression {
-  const objectOf = compiler.expression(node.object);
   const site = siteOf(compiler, node.line, [node.object]);
   const name = constantName(node.key);
   if (name !== undefined) {
-    const reader = new FieldReader(name, site);
-    return (frame) => reader.read(frame, objectOf(frame));
+    const [reader, tableOf] = [new FieldReader(name, site), compiler.expression(node.object)];
+    return (frame) => reader.read(frame, tableOf(frame));
   }
-  const keyOf = compiler.expression(node.key);
+  const [objectOf, keyOf] = compileOperands(compiler, node.object, node.key);
   return (frame) => {
     const object = objectOf(frame);
     const key = keyOf(frame);
@@ -68,10 +68,11 @@ export function compileTable(compiler: Compiler, node: TableConstructor): Compil
 function compileTableWithKeys(compiler: Compiler, node: TableConstructor): CompiledExpression {
   const last = node.fields.at(-1);
   const restOf = last !== undefined && last.key === undefined ? compileMultiValue(compiler, last.value) : undefined;
-  const fields = (restOf === undefined ? node.fields : node.fields.slice(0, -1)).map(({ key, value }) => ({
-    keyOf: key === undefined ? undefined : compiler.expression(key),
-    valueOf: compiler.expression(value),
-  }));
+  const fields = (restOf === undefined ? node.fields : node.fields.slice(0, -1)).map(({ key, value }) => {
+    if (key === undefined) return { keyOf: undefined, valueOf: compiler.expression(value) };
+    const [keyOf, valueOf] = compileOperands(compiler, key, value);
+    return { keyOf, valueOf };
+  });
   const site = siteOf(compiler, node.line, []);
   const arraySize = reservedArraySize(node);
   const nodeCount = roundUpToPowerOfTwo(constructorCapacity(fields.filter(({ keyOf }) => keyOf !== undefined).length));

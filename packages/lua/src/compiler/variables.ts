@@ -7,7 +7,7 @@ import { UpvalueBox, type Frame } from '../runtime/frame.ts';
 import { concatenate, toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
-import type { Append, Reference, Variable } from '../syntax/tree.ts';
+import type { Append, Expression, Reference, Variable } from '../syntax/tree.ts';
 import { NORMAL_COMPLETION, siteOf, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
 
 /**
@@ -47,6 +47,36 @@ export function compileUnmeteredRead({ variable, upvalue }: Reference): Compiled
   if (upvalue !== undefined) return (frame) => (frame.upvalues[upvalue] as UpvalueBox).value;
   if (isBoxed(variable)) return (frame) => (frame.slots[slot] as UpvalueBox).value;
   return (frame) => frame.slots[slot] as Value;
+}
+
+/**
+ * Whether an operand must be read after the operands that follow it. Lua does not copy a local variable that is an
+ * operand, so the operation sees the value that a call in a later operand has assigned, as in `t[n] = nextItem()`.
+ */
+export function isReadLate(node: Expression): node is Reference {
+  return node.kind === 'variable' && node.upvalue === undefined && node.variable.isCaptured;
+}
+
+/** Compiles the two operands of an operation. The caller must evaluate the second directly after the first. */
+export function compileOperands(
+  compiler: Compiler,
+  first: Expression,
+  second: Expression,
+): [CompiledExpression, CompiledExpression] {
+  const [firstOf, secondOf] = [compiler.expression(first), compiler.expression(second)];
+  if (!isReadLate(first) || second.kind === 'constant' || second.kind === 'variable') return [firstOf, secondOf];
+  let pending: Value;
+  return [
+    (frame) => {
+      pending = secondOf(frame);
+      return firstOf(frame);
+    },
+    () => {
+      const value = pending;
+      pending = undefined;
+      return value;
+    },
+  ];
 }
 
 /**

@@ -18,6 +18,11 @@ local function f(...) return arg end return f(1, nil, 3)
 local function f(...) local a = ... return arg end return f(1)
 local t = {a = {}} function t.a:f(x) return self == t.a, x end function t.a.g(x) return x end return t.a.g(1), t.a:f(2)
 local a, b, t = 1, 2, {} a, b = b, a a, t[a] = 5, 6 return a, b, t
+local n, t = 0, {} local function f() n = n + 1 return n end t[n] = f() t[n], t.x = f(), f() return t, {[n] = f()}
+local n, t = 0, {} local function f() n = n + 1 return n end t[n], n = f(), 7 n, t[n] = 9, f() return t, n
+local n = 0 local function f() n = n + 1 return n end return n + f(), n == f(), n > f(), n .. f(), (n) * -f(), n and f()
+local t = {1} local function f() t = {2} return 1 end local a = t[f()] local old = t t.x = f() return a, old, t
+local n = 0 local function f() n = n + 1 return n end return (function() return n + f() end)()
 local x = 1 local x = x + 1 do local x = x + 1 end return x
 return {[1] = 'a', 'b', [3] = 'c', nil, 'd'}, #{1, nil, 3}, #{1, 2, nil}, #{nil, nil, 3}, #{n = 1, nil, 2}
 local t = {} t[3] = 3 t[2] = 2 t[1] = 1 t[1.5] = 0 t[0] = 0 return #t, t
