@@ -101,5 +101,6 @@ export function int64At({ bytes, starts, ends }: CommandArgs, arg: number): Int6
  * later.
  */
 export function numbersAt(args: CommandArgs, ...indexes: readonly number[]): number[] {
-  return indexes.map((arg) => Number(int64At(args, arg))).filter((value) => !Number.isNaN(value));
+  const present = indexes.filter((arg) => arg < args.count);
+  return present.map((arg) => Number(int64At(args, arg))).filter((value) => !Number.isNaN(value));
 }

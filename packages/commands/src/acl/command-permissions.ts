@@ -42,7 +42,7 @@ export class CommandPermissions implements RequiredPermissions {
 
 function channelsOf(spec: ChannelSpec | undefined, args: CommandArgs): readonly RequiredChannel[] {
   if (spec === undefined || spec.isExempt === true) return NO_CHANNELS;
-  const length = spec.last < 0 ? args.count - 1 : spec.last;
+  const length = spec.last < 0 ? args.count - 1 : Math.min(spec.last, args.count - 1);
   return Array.from({ length }, (_, at) => ({ name: argText(args, at + 1), isPattern: spec.kind === 'pattern' }));
 }
 

@@ -26,6 +26,15 @@ async function started(world: RespWorld, ...commands: string[]): Promise<PlainCl
 
 const ENDLESS = evalOf("redis.call('SET', 'k', 'left') redis.call('PUBLISH', 'c', 'left') while true do end");
 
+test('redis.acl_check_cmd does not take a missing argument from the previous command', async () => {
+  const world = await RespWorld.open();
+  const check = (earlier: string): string =>
+    evalOf(`redis.acl_check_cmd('PUBLISH', '${earlier}', 'm') return redis.acl_check_cmd('PUBLISH')`);
+  const user = ['ACL SETUSER u on nopass +@all resetchannels &mine', 'AUTH u any'];
+  const [, , afterAllowed, afterDenied] = await ask(world, ...user, check('mine'), check('theirs'));
+  assert.deepEqual([afterAllowed, afterDenied], ['1', '1']);
+});
+
 for (const always of [[], ['script-runs-long']]) {
   const options: RespWorldOptions = { always };
   describe(always.length === 0 ? 'on the main thread' : 'in a worker', () => {
