@@ -6,9 +6,8 @@
  * loaded, and that execution applies the writes and writes the reply. Only this last entry carries the command's
  * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
  */
+import { HOLD_ENDED, HoldSlicer } from '@torc/node/store/hold-slicer';
 import type { KeyHold, HoldEndReason } from '@torc/node/store/key-hold';
-import { PageBuilder } from '@torc/node/store/page-builder';
-import { sleep } from '@torc/node/time/sleep';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from '../call.ts';
 import type { Command, LongRunContext, LongRunWork, Preparation } from '../command.ts';
@@ -20,10 +19,6 @@ import { requireForwardableReply } from '../routing/forwarded-reply.ts';
 import { replyWithFailure, runOrThrow } from '../run-command.ts';
 import { firstKeysOf } from '../table/keys.ts';
 import type { Steps } from './sliced.ts';
-
-/** A slice ends after this time, or after this many commands and yields. */
-const SLICE_MS = 2;
-const SLICE_STEPS = 256;
 
 /** Published in `docs/reference/limits.md`. */
 const MAX_SCRIPT_MS = 60_000;
@@ -37,19 +32,12 @@ const END_REPLIES: Readonly<Partial<Record<HoldEndReason, string>>> = {
   stopped: 'STOPPED the node is stopping: the command was interrupted, and nothing was written',
 };
 
-/** Ends a run whose hold is no longer valid. */
-const HOLD_ENDED = new Error('the hold of a long run has ended');
-
 export class LongRun implements LongRunContext {
   readonly call: Call;
   readonly hold: KeyHold;
   readonly #work: LongRunWork;
-  /** The simulator makes slices tiny, so that faults can fall between them. */
-  readonly #isTiny: boolean;
+  readonly #slicer: HoldSlicer;
   readonly #keepsKilledWrites: boolean;
-  #builder: PageBuilder | undefined;
-  #sliceMs = 0;
-  #sliceSteps = 0;
 
   constructor(outer: Call, work: LongRunWork) {
     const { node, origin, ringHost } = outer;
@@ -62,7 +50,7 @@ export class LongRun implements LongRunContext {
     });
     this.call = outer.detached(outer.args);
     this.call.keyspace = this.hold.keyspace;
-    this.#isTiny = node.probe.cruel('tiny-slices');
+    this.#slicer = new HoldSlicer(node, outer.server.clock, this.hold);
     this.#keepsKilledWrites = node.probe.planted('killed-script-leaves-writes');
     node.probe.reached(this.hold.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
   }
@@ -91,7 +79,7 @@ export class LongRun implements LongRunContext {
   }
 
   async command(command: Command): Promise<void> {
-    this.#builder = new PageBuilder(this.call.node, this.call.server.clock, this.hold, this.#isTiny);
+    this.#slicer.storePagesEarly();
     await this.#execute(this.call, command);
     if (command.opensCollections === true && command.writes) requireForwardableReply(this.call);
   }
@@ -110,27 +98,20 @@ export class LongRun implements LongRunContext {
     }
   }
 
-  /**
-   * A read that needs the disk normally throws, and its command starts again. That would end the generator and lose its
-   * progress, so each slice runs in `withLoaded`, where such a read blocks instead.
-   */
-  async steps(steps: Steps): Promise<void> {
-    for (let isDone = false; !isDone; ) {
-      if (this.#isSliceOver) await this.#pause();
-      isDone = this.call.node.withLoaded(() => this.#slice(() => steps)) === undefined;
-    }
+  steps(steps: Steps): Promise<void> {
+    return this.#slicer.run(steps);
   }
 
   requireHold(): void {
-    if (!this.hold.isValid) throw HOLD_ENDED;
+    this.#slicer.requireHold();
   }
 
   /** Like `execute`, the first attempt is abandoned if it needs a disk read. */
   async #execute(call: Call, command: Command): Promise<void> {
-    if (this.#isSliceOver) await this.#pause();
+    if (this.#slicer.isSliceOver) await this.#slicer.pause();
     const { outbox } = call.session;
     const { size } = outbox;
-    const begin = (): Steps | undefined => this.#slice(() => deferredSteps(call, command));
+    const begin = (): Steps | undefined => this.#slicer.slice(() => deferredSteps(call, command));
     let rest: Steps | undefined;
     try {
       rest = begin();
@@ -142,38 +123,6 @@ export class LongRun implements LongRunContext {
       rest = call.node.withLoaded(begin);
     }
     if (rest !== undefined) await this.steps(rest);
-  }
-
-  /** Calls `start`, and runs its generator until the slice is over. Returns the generator unless it has ended. */
-  #slice(start: () => Steps | undefined): Steps | undefined {
-    this.requireHold();
-    const { clock } = this.call.server;
-    let steps: Steps | undefined;
-    let lastMs = clock.monotonicMs();
-    this.hold.run(() => {
-      steps = start();
-      do {
-        if (steps?.next().done === true) steps = undefined;
-        const nowMs = clock.monotonicMs();
-        this.#sliceMs += nowMs - lastMs;
-        this.#sliceSteps += 1;
-        lastMs = nowMs;
-      } while (steps !== undefined && !this.#isSliceOver);
-    });
-    return steps;
-  }
-
-  get #isSliceOver(): boolean {
-    const maxSteps = this.#isTiny ? 2 : SLICE_STEPS;
-    return this.#sliceSteps >= maxSteps || this.#sliceMs >= SLICE_MS || this.#builder?.isEntryFull() === true;
-  }
-
-  async #pause(): Promise<void> {
-    const { node, server } = this.call;
-    await this.#builder?.storePages();
-    await (this.#isTiny ? sleep(server.clock, 1) : node.engine.pause());
-    this.#sliceMs = 0;
-    this.#sliceSteps = 0;
   }
 
   #interrupted(): Preparation {

@@ -178,8 +178,7 @@ export class CollectorStep {
       if (this.#mustWaitForHolds(garbage, key)) return 'later';
       const before = recordStore.pages.freedCount;
       freeSomeDetachedNodes(type, collection);
-      this.#rewrite(garbage, () => writes.apply());
-      recordStore.stampAliases.add(stamp, recordStore.lastStamp);
+      this.#write(garbage, () => recordStore.rewriteHead(stamp, () => writes.apply()));
       this.freedPages += recordStore.pages.freedCount - before;
       ports.probe.reached('collector: detached pages freed');
       return 'more';
@@ -189,26 +188,13 @@ export class CollectorStep {
     if (earliestMs > cutoffMs) return this.#mayConfirm() ? NEEDS_TIME : 'done';
     if (this.#mustWaitForHolds(garbage, key)) return 'later';
     expireSomeElements(collection, cutoffMs);
-    this.#rewrite(garbage, () => writes.apply());
+    this.#write(garbage, () => recordStore.running.keepingRank(() => writes.apply()));
     expirer.notify(key, 'hexpired');
     return 'more';
   }
 
   #mayConfirm(): boolean {
     return this.#parts.ports.clock.monotonicMs() - this.#confirmed.atMs >= CONFIRM_INTERVAL_MS;
-  }
-
-  /** Like `#write`. The new head ranks just above the old one, so a hinted write that would have won still wins. */
-  #rewrite(garbage: GarbageEntry, work: () => void): void {
-    const { running } = this.#parts.recordStore;
-    this.#write(garbage, () => {
-      running.sentStamp = 1;
-      try {
-        work();
-      } finally {
-        running.sentStamp = 0;
-      }
-    });
   }
 
   #write({ db, id }: GarbageEntry, work: () => void): void {

@@ -123,9 +123,7 @@ export class ExpiredDeletes {
     for (const name of names ?? []) hash.deleteIfExpired(name);
     const count = names?.length ?? hash.deleteExpired(maxCount);
     if (!hash.collection.isChanged) return count;
-    // The new head ranks just above the old one, so a hinted write that would have won still wins.
-    recordStore.running.sentStamp = 1;
-    writes.apply();
+    recordStore.running.keepingRank(() => writes.apply());
     expirer.notify(found, 'hexpired');
     return count;
   }

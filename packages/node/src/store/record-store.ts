@@ -258,6 +258,16 @@ export class RecordStore {
     return this.stampAliases.clientStampOf(this.winnerStampOf(key));
   }
 
+  /**
+   * Runs `store`, which replaces the head with the timestamp `stamp` by one that has the same elements, or else writes
+   * nothing. The new head keeps the old one's rank against hints, and does not make WATCH fail.
+   */
+  rewriteHead(stamp: number, store: () => void): void {
+    const { publishedRecords } = this.#engine;
+    this.running.keepingRank(store);
+    if (this.#engine.publishedRecords > publishedRecords) this.stampAliases.add(stamp, this.lastStamp);
+  }
+
   /** The timestamp of the key's winning version, which may be a tombstone, or 0 if it has none. */
   winnerStampOf(key: EngineKey): number {
     const view = this.#view;

@@ -94,6 +94,20 @@ export class RunningCommand {
     return this.#copied && rangeOf(this.#copied.written);
   }
 
+  /**
+   * Runs `work`, whose writes rank just above the versions that they replace. It is for the node's own maintenance of a
+   * collection's head: a hinted write that would have won against the old head still wins.
+   */
+  keepingRank(work: () => void): void {
+    const { sentStamp } = this;
+    this.sentStamp = 1;
+    try {
+      work();
+    } finally {
+      this.sentStamp = sentStamp;
+    }
+  }
+
   foundExpired(key: EngineKey): void {
     if (!this.isActive) return;
     const { bucket, bytes, start, end } = key;

@@ -12,7 +12,7 @@ import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { EngineKey } from '@torc/storage/key';
 import { storageJobs } from '@torc/storage/jobs';
-import { compose } from '../../src/compose.ts';
+import { compose, type NodePorts } from '../../src/compose.ts';
 import type { NodeListener } from '../../src/node-parts.ts';
 import type { TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
@@ -85,8 +85,13 @@ export class NodeWorld {
     const jobs = storageJobs({ disk, compressor, clock, probe });
     const executor = new SimExecutor({ clock, random: random.fork('executor'), jobs });
     const ports = { clock, disk, random, probe, compressor, executor };
-    this.#node = await this.scheduler.settle(compose(ports, listener, options));
+    this.#node = await this.scheduler.settle(this.compose(ports, listener, options));
     return this.#node;
+  }
+
+  /** A test that needs the node's parts overrides this method. */
+  protected compose(ports: NodePorts, listener: NodeListener, options: NodeOptions): Promise<TorcNode> {
+    return compose(ports, listener, options);
   }
 
   /** Simulates a power failure and restarts, with the wall clock shifted by `jumpMs`. */
