@@ -6,13 +6,22 @@
  *     identity   only if the flag `PAGED` is set: u32 position | u32 actor | u53 stamp | u64 seed | u48 next page
  *     trees      each: u32 number of entries | u16 length of the root | root node
  */
+import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { readU32, readU53, writeU53 } from '@torc/base/bytes';
 import { halfSipHash13 } from '@torc/base/hash';
 import { DamagedCollectionError } from './damaged-collection-error.ts';
 import type { Draft } from './draft.ts';
 import type { DraftJournal } from './draft-journal.ts';
-import { type CollectionId, type CollectionIdentity, OWNER_PAGE_NUMBER, type PageStore } from './page-store.ts';
+import {
+  type CollectionId,
+  type CollectionIdentity,
+  NO_RELEASES,
+  OWNER_PAGE_NUMBER,
+  type PageStore,
+  type ReleaseCounter,
+  USED_AFTER_RELEASE,
+} from './page-store.ts';
 import type { Span } from './span.ts';
 
 const ENCODING = 1;
@@ -82,6 +91,8 @@ export class CollectionHead {
   edits = 0;
   readonly #identityAt: number;
   readonly #opened: ByteRange;
+  readonly #releases: ReleaseCounter;
+  readonly #releaseCountAtOpen: number;
   #flags: number;
   #nextPage = 0;
   #draft: Draft | undefined;
@@ -92,6 +103,8 @@ export class CollectionHead {
       throw new DamagedCollectionError('unknown encoding');
     this.store = store;
     this.#opened = content;
+    this.#releases = store.releases ?? NO_RELEASES;
+    this.#releaseCountAtOpen = this.#releases.count;
     this.#flags = bytes[start + 1] as number;
     this.treeCount = bytes[start + 2] as number;
     this.#identityAt = HEAD_FIELDS_OFFSET + (bytes[start + 3] as number);
@@ -109,8 +122,14 @@ export class CollectionHead {
     this.#nextPage = readPageNumber(words, at + NEXT_PAGE_AT);
   }
 
+  /** Asserts that the memory of the head and of the pages that have been read is still the collection's to use. */
+  assertNotReleased(): void {
+    assert(this.#releases.count === this.#releaseCountAtOpen, USED_AFTER_RELEASE);
+  }
+
   /** The contents with all changes so far. */
   content(): ByteRange {
+    this.assertNotReleased();
     return this.#draft === undefined ? this.#opened : this.#draft.content();
   }
 

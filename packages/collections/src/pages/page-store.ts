@@ -25,12 +25,24 @@ export const OWNER_PAGE_NUMBER = 0;
 export const OVERFLOW_PAGE_KIND = 0xfe;
 export const OWNER_PAGE_KIND = 0xff;
 
+/** Counts how often a store has released memory from which it lends heads and pages. */
+export interface ReleaseCounter {
+  readonly count: number;
+}
+
+/** The counter of a store that hands out only copies. */
+export const NO_RELEASES: ReleaseCounter = { count: 0 };
+
+export const USED_AFTER_RELEASE = 'a borrowed head or page was used after a memtable was released';
+
 /**
  * All changes are pending until the store's owner applies them together. Any method may throw, for example to ask for a
  * disk read. The owner must then drop the changes, and the collection object must not be used again.
  */
 export interface PageStore {
   readonly sizes: TreeSizes;
+  /** It must not change while the collection is in use, which the collection asserts. Default: `NO_RELEASES`. */
+  readonly releases?: ReleaseCounter;
   /**
    * Returns a page with its pending changes, or `undefined` if there is none. The bytes stay intact until the command
    * ends, or until the page is read again after a further change.

@@ -238,6 +238,7 @@ export class Cursor {
   /** Returns the leaf. An edit of another tree may have moved the root within the head, so it is opened again. */
   #current(): Node {
     const root = this.#root;
+    root.head.assertNotReleased();
     assert(this.#treeEdits === root.edits, 'a cursor must be positioned after each edit of its tree');
     if (this.#headEdits !== root.head.edits) {
       this.#headEdits = root.head.edits;

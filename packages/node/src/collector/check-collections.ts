@@ -6,7 +6,7 @@ import { winnerIsTombstone, winnerType, winnerValueOffset, winnerValueBytes } fr
 import { PAGE } from '@torc/base/record/value-type';
 import { Collection } from '@torc/collections/collection';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
-import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { type CollectionId, NO_RELEASES, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { DEFAULT_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
 import { AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
@@ -47,6 +47,7 @@ export function checkCollectionsIn(records: SortedRecords): CollectionsReport {
 
 class Check implements PageReader {
   readonly treeSizes = DEFAULT_TREE_SIZES;
+  readonly releases = NO_RELEASES;
   readonly #records: SortedRecords;
   readonly #pageCursor: Cursor;
   readonly #pageKey = new PageKey();

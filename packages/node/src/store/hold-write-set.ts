@@ -6,8 +6,9 @@ import type { Collection } from '@torc/collections/collection';
 import type { CollectionShape } from '@torc/collections/shape';
 import type { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
+import { ScratchBuffer } from './scratch-buffer.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
-import { ScratchBuffer, WriteSet } from './write-set.ts';
+import { WriteSet } from './write-set.ts';
 
 export interface NewCollection {
   readonly db: number;

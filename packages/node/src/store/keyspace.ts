@@ -42,8 +42,8 @@ export interface RecordAccess
     Partial<Pick<RecordStore, 'fetch' | 'forget' | 'collection'>> {
   /** Whether these records may be out of date, so that a key that is absent here may have a value on other replicas. */
   readonly mayBeStale: boolean;
-  /** An upper bound on the size of the buffered writes in the commit log, if they are destined for it. */
-  readonly logBytes?: number;
+  /** The size of the buffered writes, including replaced ones, if they are destined for the commit log. */
+  readonly bufferedBytes?: number;
   writeSet(): PendingRecords;
 }
 
@@ -240,7 +240,7 @@ export class Keyspace {
 
   /** The size of the transaction's buffered writes, including those that later ones have replaced. */
   get pendingBytes(): number {
-    return this.#records.logBytes ?? 0;
+    return this.#records.bufferedBytes ?? 0;
   }
 
   /**

@@ -64,11 +64,12 @@ import { Patcher } from './collections/patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
 import { ExpiryWatch } from './expiry-watch.ts';
 import { RunningCommand } from './running-command.ts';
+import { ScratchBuffer } from './scratch-buffer.ts';
 import { requireSiblingLimits } from './sibling-limits.ts';
 import { forwardedWriteOrderStamp } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
-import { ScratchBuffer, WriteSet, type WriteTotals } from './write-set.ts';
+import { WriteSet, type WriteTotals } from './write-set.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
 export interface RecordStoreIdentity {

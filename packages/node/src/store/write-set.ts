@@ -9,18 +9,26 @@
  * 3. A write without a causal context normally gets its timestamp in `apply`, which encodes its record directly into
  *    the memtable. The record is built earlier only if a command asks for the write's id or version vector. Later
  *    writes of the same key then start from that record.
- * 4. A key or page that is written many times is stored once.
+ * 4. A key or page that is written many times is stored once, and counts once towards the size in the commit log.
  * 5. Collections are changed through drafts, which leave the stored heads and pages untouched until `apply`.
+ *    The drafts may borrow memory from a memtable, so none is released while the set exists.
  */
+import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
+import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { Collection } from '@torc/collections/collection';
 import { Draft } from '@torc/collections/pages/draft';
-import { DraftJournal, checkDraftSizeLimit } from '@torc/collections/pages/draft-journal';
-import type { CollectionId, CollectionIdentity } from '@torc/collections/pages/page-store';
+import { type DraftJournal, checkDraftSizeLimit } from '@torc/collections/pages/draft-journal';
+import {
+  type CollectionId,
+  type CollectionIdentity,
+  NO_RELEASES,
+  type ReleaseCounter,
+  USED_AFTER_RELEASE,
+} from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { CollectionShape } from '@torc/collections/shape';
 import { EngineKey } from '@torc/storage/key';
@@ -31,6 +39,7 @@ import { PendingPages } from './collections/pending-pages.ts';
 import type { ExpiryCause } from './expiry-watch.ts';
 import { KeyChanges } from './key-changes.ts';
 import type { RecordStore } from './record-store.ts';
+import type { ScratchBuffer } from './scratch-buffer.ts';
 import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
 
 /**
@@ -43,6 +52,10 @@ interface PendingWrite
     Pick<NextVersion, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
   /** The write set's size just before this write was added. */
   readonly savepoint: number;
+  /** This write's share of `logBytes`. */
+  readonly ownLogBytes: number;
+  /** The running total of the memory that replaced writes keep. */
+  readonly replacedBytes: number;
   /** The head of a collection that is being edited. It replaces the value in the shared buffer, which is then empty. */
   readonly draft: Draft | undefined;
   readonly bucket: number;
@@ -63,7 +76,11 @@ interface PendingWrite
   record: TorcRecord | undefined;
 }
 
-type Addition = Pick<PendingWrite, 'hash' | 'collision' | 'previous' | 'record' | 'draft'> & { totals: WriteTotals };
+type Addition = Pick<PendingWrite, 'hash' | 'collision' | 'previous' | 'record' | 'draft'> & {
+  /** The running totals without and with the new write. */
+  readonly before: WriteTotals;
+  readonly totals: WriteTotals;
+};
 
 export interface WriteTotals {
   /** An upper bound on the number of bytes that the writes add to the commit log. */
@@ -78,7 +95,8 @@ const NO_WRITES: WriteTotals = { logBytes: 0, highest: 0 };
 
 const NO_PAGES = [] as const;
 
-const SCRATCH_BYTES = 64 * 1024;
+/** The approximate size of a decoded record without its values. */
+const RECORD_OBJECT_BYTES = 256;
 
 /** The largest page: an element of the maximum size, with room for a field name. */
 const MAX_PAGE_BYTES: number = MAX_VALUE_BYTES + 1024 * 1024;
@@ -88,22 +106,6 @@ const MAX_KEPT_SPLICE_BYTES: number = 4 * 1024 * 1024;
 
 /** Up to this many pending writes, a linear search for a key is cheaper than building a hash index. */
 const MAX_SEARCHED = 32;
-
-/**
- * A buffer for the keys and values of a transaction's pending writes. It is reused by consecutive transactions, and
- * replaced if it is too small.
- */
-export class ScratchBuffer {
-  readonly bytes: Uint8Array;
-  readonly words: DataView;
-  readonly journal: DraftJournal;
-
-  constructor(sizeBytes: number = SCRATCH_BYTES, journal: DraftJournal = new DraftJournal()) {
-    this.journal = journal;
-    this.bytes = new Uint8Array(sizeBytes);
-    this.words = dataViewOf(this.bytes);
-  }
-}
 
 export class WriteSet implements PageReader, PageEditor {
   readonly mayBeStale = false;
@@ -121,6 +123,7 @@ export class WriteSet implements PageReader, PageEditor {
    */
   #latest: Map<number, PendingWrite> | undefined;
   readonly #lineageFloor: number;
+  readonly #releaseCountAtStart: number;
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
   readonly #values: ValueCopier;
@@ -133,6 +136,7 @@ export class WriteSet implements PageReader, PageEditor {
     this.#journal.clear();
     this.#store = store;
     this.#lineageFloor = store.lineageFloor;
+    this.#releaseCountAtStart = store.pages.releases.count;
   }
 
   /** Returns `this`, because a command inside a transaction shares the transaction's write set. */
@@ -148,8 +152,14 @@ export class WriteSet implements PageReader, PageEditor {
     return this.#writes.length + (this.#pages?.all.length ?? 0) + this.#journal.end;
   }
 
-  get logBytes(): number {
+  /** An upper bound on the number of bytes that `apply` adds to the commit log. */
+  get #logBytes(): number {
     return (this.#writes.at(-1)?.logBytes ?? 0) + (this.#pages?.logBytes ?? 0) + this.#journal.grownBytes;
+  }
+
+  /** The size of the buffered changes. Replaced ones count too, because a savepoint may bring them back. */
+  get bufferedBytes(): number {
+    return this.#logBytes + (this.#writes.at(-1)?.replacedBytes ?? 0) + (this.#pages?.replacedBytes ?? 0);
   }
 
   get keyChanges(): KeyChanges {
@@ -202,6 +212,10 @@ export class WriteSet implements PageReader, PageEditor {
     return this.#store.collections.treeSizes;
   }
 
+  get releases(): ReleaseCounter {
+    return this.copiesPages ? NO_RELEASES : this.#store.pages.releases;
+  }
+
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
     const pending = this.#pages?.find(id, number);
     return pending === undefined ? this.#store.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
@@ -240,9 +254,10 @@ export class WriteSet implements PageReader, PageEditor {
       store.requireSizes(key.end - key.start, 0);
     } else this.#editsOldHead = true;
     const draft = new Draft(this.#journal, content);
-    const totals = store.measure(key, draft.sizeBytes, this.#writes.at(-1) ?? NO_WRITES);
+    const before = this.#totalsWithout(previous);
+    const totals = store.measure(key, draft.sizeBytes, before);
     const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
-    this.#add(key, next, { hash, collision, previous, record: undefined, draft, totals });
+    this.#add(key, next, { hash, collision, previous, record: undefined, draft, before, totals });
     return draft;
   }
 
@@ -265,9 +280,8 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** Returns `result`, unless the buffered changes are too large. */
   #withinLimits<T>(result: T): T {
-    const { logBytes } = this;
-    this.#store.running.requireRoom(logBytes);
-    checkDraftSizeLimit(logBytes + this.#journal.end);
+    this.#store.running.requireRoom(this.#logBytes);
+    checkDraftSizeLimit(this.bufferedBytes + this.#journal.end);
     return result;
   }
 
@@ -286,7 +300,7 @@ export class WriteSet implements PageReader, PageEditor {
     const collision = this.#lastWith(hash);
     const previous = this.#findFrom(collision, key);
     const needsRecord = context !== undefined || previous?.record !== undefined;
-    const before = context?.length === 0 ? this.#totalsBefore(previous) : (this.#writes.at(-1) ?? NO_WRITES);
+    const before = this.#totalsWithout(previous);
     // An edit that also changes its head's expiry has been admitted already. It may be a removal on a full disk.
     let totals =
       previous?.draft !== undefined && previous.type === next.type
@@ -294,28 +308,29 @@ export class WriteSet implements PageReader, PageEditor {
         : this.#store.admit(key, next, before);
     const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
-    this.#add(key, next, { hash, collision, previous, record, draft: undefined, totals });
+    this.#add(key, next, { hash, collision, previous, record, draft: undefined, before, totals });
   }
 
-  /**
-   * Returns the running totals, excluding any trailing writes to the key of `replaced`. A write with an empty context
-   * keeps their values as siblings in its own record, and only that record is stored. Counting the earlier records too
-   * would make the size estimate quadratic in the number of siblings.
-   */
-  #totalsBefore(replaced: PendingWrite | undefined): WriteTotals {
-    const writes = this.#writes;
-    let kept = writes.length;
-    for (let write = replaced; write && write === writes[kept - 1] && !write.draft; write = write.previous) kept -= 1;
-    return { logBytes: writes[kept - 1]?.logBytes ?? 0, highest: writes.at(-1)?.highest ?? 0 };
+  /** Returns the running totals without `replaced`, the write that the next one replaces, because it is not stored. */
+  #totalsWithout(replaced: PendingWrite | undefined): WriteTotals {
+    const totals = this.#writes.at(-1) ?? NO_WRITES;
+    if (replaced === undefined) return totals;
+    return { logBytes: totals.logBytes - logBytesOf(replaced), highest: totals.highest };
   }
 
-  #add(key: EngineKey, next: NextVersion, { hash, collision, previous, record, draft, totals }: Addition): void {
+  #add(
+    key: EngineKey,
+    next: NextVersion,
+    { hash, collision, previous, record, draft, before, totals }: Addition,
+  ): void {
     const { bucket, position, start, end } = key;
     const { expiresAtMs, id, storedBytes, tombstone, type } = next;
-    const keyStart = this.#writes.at(-1)?.valueEnd ?? 0;
+    const last = this.#writes.at(-1);
+    const keyStart = last?.valueEnd ?? 0;
     const valueStart = keyStart + end - start;
     const valueEnd = valueStart + next.valueEnd - next.valueStart;
-    const { bytes, words } = this.#reserve(valueEnd);
+    if (valueEnd > this.#scratch.bytes.length) this.#scratch = this.#scratch.grownTo(valueEnd);
+    const { bytes, words } = this.#scratch;
     copyBytes(key.bytes, start, end, bytes, keyStart);
     if (draft === undefined) this.#values.copy(next, bytes, words, valueStart);
     const { logBytes, highest } = totals;
@@ -338,6 +353,8 @@ export class WriteSet implements PageReader, PageEditor {
       isReplaced: false,
       record,
       logBytes,
+      ownLogBytes: logBytes - before.logBytes,
+      replacedBytes: (last?.replacedBytes ?? 0) + (previous === undefined ? 0 : keptBytesOf(previous)),
       highest,
       expired: previous === undefined ? totals.expired : undefined,
     };
@@ -394,11 +411,12 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.size === 0) return;
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
-    if (this.#journal.end > 0) store.running.requireRoom(this.logBytes);
-    store.announceBusy(this.logBytes);
+    if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes);
+    store.announceBusy(this.#logBytes);
     // A head whose patch is given up uses two timestamps.
     store.reserveStamps(totals, 2 * this.#writes.length + 1);
     this.#requireNoRollback();
+    this.#assertNotReleased();
     store.withRoom(() => {
       // The heads get later timestamps than their pages, so the next change of a page gets a later one, too.
       const pageStamp = pages === undefined ? 0 : store.nextStamp(totals);
@@ -411,6 +429,7 @@ export class WriteSet implements PageReader, PageEditor {
         else if (!this.#patch(write)) store.write(this.#keyOf(write), this.#versionOf(write));
       }
     });
+    this.#assertNotReleased();
     this.#writes.length = 0;
     this.#keyChanges = undefined;
     this.#latest = undefined;
@@ -437,7 +456,7 @@ export class WriteSet implements PageReader, PageEditor {
   protected bytesIfOnlyPagesOf(accepts: (id: CollectionId) => boolean): number {
     if (this.#editsOldHead || this.#pages?.all.every(({ id }) => accepts(id)) === false) return 0;
     if (this.#journal.end > MAX_KEPT_SPLICE_BYTES) return this.#journal.end;
-    return this.#pages === undefined ? 0 : this.logBytes;
+    return this.#pages === undefined ? 0 : this.bufferedBytes;
   }
 
   /**
@@ -481,6 +500,12 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.#store.lineageFloor !== this.#lineageFloor) {
       throw new Refusal('disk-full', 'the disk is full: nothing was written');
     }
+  }
+
+  /** Only drafts borrow memory, and every edit of a collection adds to the journal. */
+  #assertNotReleased(): void {
+    if (this.#journal.end === 0 || this.copiesPages) return;
+    assert(this.#store.pages.releases.count === this.#releaseCountAtStart, USED_AFTER_RELEASE);
   }
 
   #find(key: EngineKey): PendingWrite | undefined {
@@ -548,16 +573,18 @@ export class WriteSet implements PageReader, PageEditor {
     }
     return undefined;
   }
-
-  #reserve(sizeBytes: number): ScratchBuffer {
-    const { bytes } = this.#scratch;
-    if (sizeBytes <= bytes.length) return this.#scratch;
-    this.#scratch = new ScratchBuffer(Math.max(sizeBytes, 2 * bytes.length), this.#journal);
-    this.#scratch.bytes.set(bytes);
-    return this.#scratch;
-  }
 }
 
 function indexByHash(writes: readonly PendingWrite[]): Map<number, PendingWrite> {
   return new Map(writes.map((write) => [write.hash, write]));
+}
+
+/** The growth of a draft is part of its size, although the journal counts it. */
+function logBytesOf({ draft, ownLogBytes }: PendingWrite): number {
+  return draft === undefined ? ownLogBytes : ownLogBytes + draft.sizeBytes - draft.base.length;
+}
+
+/** Estimates the memory that a replaced write keeps. Its record shares the values of its siblings with later ones. */
+function keptBytesOf(write: PendingWrite): number {
+  return write.record === undefined ? logBytesOf(write) : RECORD_OBJECT_BYTES + write.valueEnd - write.keyStart;
 }

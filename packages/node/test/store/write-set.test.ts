@@ -3,10 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@torc/base/distributions/random';
 import { Refusal } from '@torc/base/errors';
+import { Span } from '@torc/collections/pages/span';
+import { LIST_SHAPE, pushElement, removeElements } from '@torc/collections/types/list';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
+import type { Keyspace } from '../../src/store/keyspace.ts';
+import { TooManyChanges } from '../../src/store/running-command.ts';
 import { NextVersion } from '../../src/store/views.ts';
-import { NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
+import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
 
@@ -82,6 +86,48 @@ test('a key written many times in one transaction is logged once', async () => {
   assert.equal(engine.publishedRecords - before, 1);
   assert.equal(world.value('k'), 'value 99');
 });
+
+const MIB = new Uint8Array(1 << 20);
+
+/** Runs `work` as a transaction on a partition's leader, where the size of its changes is limited. Discards them. */
+async function asLeader(work: (keyspace: Keyspace) => void): Promise<void> {
+  const { holds } = await new NodeWorld().open();
+  const hold = holds.open({ partition: 0 });
+  hold.run(() => work(hold.keyspace));
+}
+
+function writeMib(keyspace: Keyspace, key: string): void {
+  keyspace.write(0, asBytes(key), 0, key.length, new NextVersion().value(MIB, 0, MIB.length, 0));
+}
+
+test("overwritten values do not count towards a leader's limit on the size of a transaction", () =>
+  asLeader((keyspace) => {
+    for (let n = 0; n < 24; n += 1) writeMib(keyspace, n % 2 === 0 ? 'a' : 'b');
+    assert.ok(keyspace.pendingBytes > 24 * MIB.length, 'they still count as buffered');
+  }));
+
+test("freed pages do not count towards a leader's limit on the size of a transaction", () =>
+  asLeader((keyspace) => {
+    const list = keyspace.newCollection(0, asBytes('list'), 0, 4, LIST_SHAPE);
+    for (let n = 0; n < 24; n += 1) {
+      pushElement(list, 'right', Span.of(MIB));
+      removeElements(list, 'left', 1);
+    }
+    assert.ok(keyspace.pendingBytes > 24 * MIB.length, 'they still count as buffered');
+  }));
+
+test("a value counts towards a leader's limit again when the write that replaced it is discarded", () =>
+  asLeader((keyspace) => {
+    for (let n = 0; n < 21; n += 1) writeMib(keyspace, `key ${n}`);
+    const failure = new Error('the command fails');
+    const replaceAndFail = (): never => {
+      keyspace.remove(0, asBytes('key 0'), 0, 5);
+      writeMib(keyspace, 'another');
+      throw failure;
+    };
+    assert.throws(() => keyspace.atomically(replaceAndFail), failure);
+    assert.throws(() => writeMib(keyspace, 'another'), TooManyChanges);
+  }));
 
 test('a transaction gives the same records as direct writes, and discards the writes of failed commands', async (t) => {
   const options = {

@@ -71,6 +71,8 @@ export class RefCountedMemtable {
 }
 
 export class MemtableSet {
+  /** Counts the released memtables. A borrower compares it to assert that its bytes are intact. */
+  readonly releases: { count: number } = { count: 0 };
   readonly #hashKey0: number;
   readonly #hashKey1: number;
   readonly #pool: ChunkPool;
@@ -109,7 +111,7 @@ export class MemtableSet {
    * from the tables.
    */
   releaseLastFlushed(): void {
-    this.#lastFlushed?.retire();
+    if (this.#lastFlushed !== undefined) this.#retire(this.#lastFlushed);
     this.#lastFlushed = undefined;
   }
 
@@ -151,7 +153,12 @@ export class MemtableSet {
     if (held.memtable.count === 0) return held.retire();
     this.releaseLastFlushed();
     if (this.#frozen.length < 2) this.#lastFlushed = held;
-    else held.retire();
+    else this.#retire(held);
+  }
+
+  #retire(held: RefCountedMemtable): void {
+    this.releases.count += 1;
+    held.retire();
   }
 
   #fresh(): RefCountedMemtable {

@@ -10,6 +10,7 @@ import {
   OWNER_PAGE_KIND,
   OWNER_PAGE_NUMBER,
   type PageStore,
+  type ReleaseCounter,
 } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import { EngineKey } from '@torc/storage/key';
@@ -25,6 +26,7 @@ export interface OpenedHead {
 /** The methods of `PageStore` for all collections of a node. */
 export interface PageReader {
   readonly treeSizes: TreeSizes;
+  readonly releases: ReleaseCounter;
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined;
 }
 
@@ -39,6 +41,7 @@ export interface PageEditor {
 
 export class CollectionStore implements PageStore, OpenedHead {
   readonly sizes: TreeSizes;
+  readonly releases: ReleaseCounter;
   readonly key: EngineKey = new EngineKey();
   readonly type: ValueType;
   readonly expiresAtMs: number;
@@ -49,6 +52,7 @@ export class CollectionStore implements PageStore, OpenedHead {
   /** The bytes of the key must not change while the collection is open. */
   constructor(reader: PageReader, editor: PageEditor | undefined, { key, type, expiresAtMs, isNew }: OpenedHead) {
     this.sizes = reader.treeSizes;
+    this.releases = reader.releases;
     this.key.copyFrom(key);
     this.type = type;
     this.expiresAtMs = expiresAtMs;

@@ -3,7 +3,7 @@ import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 import type { Random } from '@torc/base/ports/random';
 import { Collection } from '@torc/collections/collection';
-import type { CollectionId, CollectionIdentity } from '@torc/collections/pages/page-store';
+import type { CollectionId, CollectionIdentity, ReleaseCounter } from '@torc/collections/pages/page-store';
 import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
@@ -25,6 +25,7 @@ export interface StoredCollectionsParts {
 
 export class StoredCollections implements PageReader {
   readonly treeSizes: TreeSizes;
+  readonly releases: ReleaseCounter;
   readonly #parts: StoredCollectionsParts;
   readonly #pages: StoredPages;
   readonly #gate: CollectionGate;
@@ -32,6 +33,7 @@ export class StoredCollections implements PageReader {
 
   constructor(parts: StoredCollectionsParts, pages: StoredPages, gate: CollectionGate, actor: number) {
     this.treeSizes = parts.treeSizes;
+    this.releases = pages.releases;
     this.#parts = parts;
     this.#pages = pages;
     this.#gate = gate;

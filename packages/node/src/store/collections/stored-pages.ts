@@ -11,7 +11,7 @@ import {
 } from '@torc/base/record/encoded-record';
 import { PAGE } from '@torc/base/record/value-type';
 import type { Draft } from '@torc/collections/pages/draft';
-import type { CollectionId } from '@torc/collections/pages/page-store';
+import type { CollectionId, ReleaseCounter } from '@torc/collections/pages/page-store';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
@@ -39,6 +39,8 @@ export class StoredPages {
   /** Number of pages that commands have looked up in the engine. */
   lookups = 0;
   freedCount = 0;
+  /** Changes when heads and pages that were read without a copy become invalid. */
+  readonly releases: ReleaseCounter;
   readonly #engine: Engine;
   readonly #running: RunningCommand;
   readonly #patcher: Patcher;
@@ -54,6 +56,7 @@ export class StoredPages {
   constructor(engine: Engine, running: RunningCommand, patcher: Patcher, actor: number) {
     this.#patcher = patcher;
     this.#engine = engine;
+    this.releases = engine.parts.memtables.releases;
     this.#running = running;
     this.#version = {
       actor,

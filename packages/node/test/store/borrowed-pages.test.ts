@@ -1,0 +1,77 @@
+/** Plants misuses of heads and pages that are borrowed from a memtable, and expects an assertion to catch each. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Collection } from '@torc/collections/collection';
+import { Span } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE, LIST_SHAPE, pushElement } from '@torc/collections/types/list';
+import type { Keyspace } from '../../src/store/keyspace.ts';
+import { ReadView } from '../../src/store/views.ts';
+import { asBytes, NodeWorld } from '../support/node-world.ts';
+
+const KEY = asBytes('list');
+const ELEMENT = Span.of(new Uint8Array(100).fill(7));
+const CAUGHT = { name: 'InvariantError', message: /after a memtable was released/ };
+
+/** Returns a node whose last flushed memtable holds a list. */
+async function withFlushedList(length: number): Promise<NodeWorld> {
+  const world = new NodeWorld();
+  const { engine, keyspace } = await world.open();
+  keyspace.atomically(() => {
+    const list = keyspace.newCollection(0, KEY, 0, KEY.length, LIST_SHAPE);
+    for (let n = 0; n < length; n += 1) pushElement(list, 'right', ELEMENT);
+  });
+  await world.flush();
+  assert.equal(openList(keyspace).head.content().bytes, engine.parts.memtables.lastFlushed?.arena.chunks[0]);
+  return world;
+}
+
+function openList(keyspace: Keyspace): Collection {
+  return keyspace.openCollection(0, KEY, 0, KEY.length, new ReadView()) as Collection;
+}
+
+function lengthByWalking(list: Collection): number {
+  const cursor = list.tree(ELEMENTS_TREE).cursor();
+  let length = 0;
+  for (let more = cursor.seekRank(0); more && cursor.value().equals(ELEMENT); more = cursor.next()) length += 1;
+  return length;
+}
+
+test('a write set fails before it stores anything if the memtable is released while it is open', async () => {
+  const { engine, keyspace } = (await withFlushedList(50)).node;
+  const before = engine.publishedRecords;
+  const editAndRelease = (): void => {
+    pushElement(openList(keyspace), 'right', ELEMENT);
+    engine.parts.memtables.releaseLastFlushed();
+  };
+  assert.throws(() => keyspace.atomically(editAndRelease), CAUGHT);
+  assert.equal(engine.publishedRecords, before);
+});
+
+test('reading a head fails if its collection was kept open across the next flush', async () => {
+  const world = await withFlushedList(2);
+  const list = openList(world.node.keyspace);
+  assert.equal(lengthByWalking(list), 2);
+  world.write('other', 'value');
+  await world.flush();
+  assert.throws(() => lengthByWalking(list), CAUGHT);
+});
+
+test('a cursor fails within its page if the memtable is released during its walk', async () => {
+  const { engine, keyspace } = (await withFlushedList(50)).node;
+  const cursor = openList(keyspace).tree(ELEMENTS_TREE).cursor();
+  cursor.seekRank(0);
+  engine.parts.memtables.releaseLastFlushed();
+  assert.throws(() => cursor.value(), CAUGHT);
+});
+
+test('a hold may keep a collection open across a flush, because it copies the pages', async () => {
+  const world = await withFlushedList(50);
+  const { engine, holds } = world.node;
+  const hold = holds.open({});
+  let list: Collection | undefined;
+  hold.run(() => pushElement((list = openList(hold.keyspace)), 'right', ELEMENT));
+  world.write('other', 'value');
+  await world.flush();
+  engine.withLoaded(() => hold.run(() => assert.equal(lengthByWalking(list as Collection), 51)));
+  assert.equal(hold.apply(), 'written');
+});
