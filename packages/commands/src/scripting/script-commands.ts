@@ -56,6 +56,8 @@ export class ScriptCommands {
   readonly #scope: ScriptScope | undefined;
   readonly #use: ScriptSlotTracker | undefined;
   readonly #isReadOnly: boolean;
+  /** The size of the writes that earlier commands of the script's transaction have buffered. */
+  readonly #earlierBytes: number;
 
   /** `outer` is the call of the script itself. */
   constructor(outer: Call, script: ResolvedScript) {
@@ -70,6 +72,7 @@ export class ScriptCommands {
     this.#scope = scopeOf(outer);
     this.#use = ScriptSlotTracker.of(outer, script);
     this.#isReadOnly = script.isReadOnly;
+    this.#earlierBytes = outer.keyspace.pendingBytes;
   }
 
   /**
@@ -104,7 +107,8 @@ export class ScriptCommands {
   end(command: Command): void {
     const { call } = this;
     const { failure, keyspace } = call;
-    if (command.writes && (failure instanceof TooManyChanges || keyspace.pendingBytes > MAX_CHANGE_BYTES)) {
+    const writtenBytes = command.writes ? keyspace.pendingBytes - this.#earlierBytes : 0;
+    if ((command.writes && failure instanceof TooManyChanges) || writtenBytes > MAX_CHANGE_BYTES) {
       throw scriptLimitError(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
     }
     if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));

@@ -64,6 +64,13 @@ for (const always of [[], ['script-runs-long']]) {
       assert.equal(new Set(replies).size, 4);
     });
 
+    test("a transaction's earlier writes do not count towards the limit of its script", async () => {
+      const large = Array<string>(22).fill('SETRANGE big 1048575 x');
+      const script = evalOf("return redis.call('SET', 'k', 'written')");
+      const replies = await ask(await RespWorld.open(options), 'MULTI', ...large, script, 'EXEC', 'GET k');
+      assert.equal(replies.at(-1), 'written');
+    });
+
     test('a read-only script may not publish', async () => {
       const publish = evalOf("return redis.call('PUBLISH', 'c', 'm')").replace('EVAL', 'EVAL_RO');
       assert.match((await ask(await RespWorld.open(options), publish)).join(), /not allowed from read-only scripts/);
