@@ -36,11 +36,12 @@ import { DEFAULT_SENTINEL_NAME } from '../serve-defaults.ts';
 import { daysLeft } from '../tls/expiry.ts';
 import type { ClientProtocol } from './client-protocol.ts';
 import { Connection } from './connection.ts';
-import type { ConnectionHost } from './connection/connection-host.ts';
+import type { ConnectionHost, HostedConnection } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
 import { lingeringClose } from './connection/lingering-close.ts';
 import { type BufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
 import { LatencyBudget } from './connection/load-shedder.ts';
+import type { ReplyOutput } from './connection/reply-output.ts';
 import { ResumeQueue } from './connection/resume-queue.ts';
 import { SubscriberInboxes } from './pubsub/inboxes.ts';
 import type { ModeOptions, RespServerOptions } from './resp-server-options.ts';
@@ -104,15 +105,15 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly clock: Clock;
   readonly maxWaitingBytes: number;
   readonly budget: LatencyBudget | undefined;
-  readonly #waiting: Connection[] = [];
-  readonly #parked = new ResumeQueue<Connection>();
+  readonly #waiting: ReplyOutput[] = [];
+  readonly #paused = new ResumeQueue<HostedConnection>();
   #resumeIsSet = false;
   readonly #resume = (): void => {
     this.#resumeIsSet = false;
     const { turnBudget } = this.node;
     // Send the ready replies first, so that they are not delayed by the commands of the resumed connections.
     this.#flushNow();
-    const areAll = this.#parked.run(
+    const areAll = this.#paused.run(
       (connection) => connection.resume(),
       () => !turnBudget.isOver,
       () => this.#flushNow(),
@@ -122,8 +123,8 @@ export class RespServer implements NodeListener, ConnectionHost {
     if (turnBudget.isOver) turnBudget.beginShare();
     if (!areAll) this.#resumeLater();
   };
-  #dirty: Connection[] = [];
-  #spare: Connection[] = [];
+  #dirty: HostedConnection[] = [];
+  #spare: HostedConnection[] = [];
   #dirtyBytes = 0;
   readonly #turnEnd = (): void => {
     this.#flushIsSet = false;
@@ -211,7 +212,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       inputMemory: this.inputMemory,
       outputMemory: this.outputMemory,
       inboxes: this.inboxes,
-      newSubscriber: (id) => this.#connections.get(id)?.newSubscriber(),
+      newSubscriber: (id) => this.#connections.get(id)?.output.openInbox(),
       traffic: { inputBytes: 0, outputBytes: 0 },
       clients: () => [...this.#connections.values()].map((connection) => this.#clientInfoOf(connection)),
       client: (id) => this.#client(id),
@@ -274,10 +275,10 @@ export class RespServer implements NodeListener, ConnectionHost {
    */
   durable(batch: number): void {
     let kept = 0;
-    for (const connection of this.#waiting) {
-      connection.release(batch);
-      if (connection.hasUncommittedReplies) this.#waiting[kept++] = connection;
-      else connection.waiting = false;
+    for (const output of this.#waiting) {
+      output.release(batch);
+      if (output.holds) this.#waiting[kept++] = output;
+      else output.isWaiting = false;
     }
     this.#waiting.length = kept;
     this.info.stats.sampler.committed(batch);
@@ -286,7 +287,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   refused(batch: number): void {
     this.info.refusedBatches += 1;
-    for (const connection of this.#waiting) connection.refuse(batch, false);
+    for (const output of this.#waiting) output.refuse(batch, false);
     this.#resumeLater();
   }
 
@@ -295,7 +296,7 @@ export class RespServer implements NodeListener, ConnectionHost {
    * `above` may or may not be rolled back, so the replies that wait for those batches are replaced with errors.
    */
   abandoned(above: number): void {
-    for (const connection of this.#waiting) connection.refuse(above, true);
+    for (const output of this.#waiting) output.refuse(above, true);
     this.#resumeLater();
   }
 
@@ -305,22 +306,22 @@ export class RespServer implements NodeListener, ConnectionHost {
     void this.ports.close();
   }
 
-  parked(connection: Connection): void {
-    this.#parked.add(connection, false);
+  resumeAfterCommit(connection: HostedConnection): void {
+    this.#paused.add(connection, false);
   }
 
-  parkedForTurn(connection: Connection, hadShare: boolean): void {
-    this.#parked.add(connection, hadShare);
+  resumeNextTurn(connection: HostedConnection, hadShare: boolean): void {
+    this.#paused.add(connection, hadShare);
     this.#resumeLater();
   }
 
-  waitForCommit(connection: Connection): void {
-    if (connection.waiting) return;
-    connection.waiting = true;
-    this.#waiting.push(connection);
+  waitForCommit(output: ReplyOutput): void {
+    if (output.isWaiting) return;
+    output.isWaiting = true;
+    this.#waiting.push(output);
   }
 
-  sendLater(connection: Connection): void {
+  sendLater(connection: HostedConnection): void {
     if (this.node.engine.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.engine.commitSoon();
     if (connection.dirty) return;
     connection.dirty = true;
@@ -329,22 +330,22 @@ export class RespServer implements NodeListener, ConnectionHost {
       this.clock.onTurnEnd(this.#turnEnd);
     }
     this.#dirty.push(connection);
-    this.#dirtyBytes += connection.replyBytes;
+    this.#dirtyBytes += connection.output.reply.end;
     if (this.#dirtyBytes >= FLUSH_BYTES) this.#flushNow();
   }
 
-  onClosed(connection: Connection): void {
+  onClosed(connection: HostedConnection): void {
     this.#connections.delete(connection.session.id);
-    this.#parked.delete(connection);
+    this.#paused.delete(connection);
     this.info.monitors.remove(connection.session);
   }
 
-  onEvicted(connection: Connection, why: ClientEviction['why'], heldBytes: number): void {
+  onEvicted(connection: HostedConnection, why: ClientEviction['why'], heldBytes: number): void {
     this.#options.onEviction?.({ client: remoteAddressOf(connection.socket), why, heldBytes });
   }
 
-  stalled(connection: Connection): void {
-    this.onEvicted(connection, 'sends-without-reading', connection.inputBytes + connection.unsentBytes);
+  stalled(connection: HostedConnection): void {
+    this.onEvicted(connection, 'sends-without-reading', connection.inputBytes + connection.output.unsentBytes);
     this.outputMemory.evictions += 1;
     connection.socket.destroy();
   }
@@ -353,7 +354,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   finish(): void {
     this.info.masterWatch.stop();
     void this.ports.close();
-    for (const connection of this.#connections.values()) connection.finish();
+    for (const connection of this.#connections.values()) connection.closer.finish();
   }
 
   underWay(more: number): void {
@@ -392,7 +393,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   #resumeLater(): void {
-    if (this.#resumeIsSet || this.#parked.isEmpty) return;
+    if (this.#resumeIsSet || this.#paused.isEmpty) return;
     this.#resumeIsSet = true;
     this.clock.onTurnEnd(this.#resume);
   }
@@ -404,7 +405,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.#spare = dirty;
     this.#dirtyBytes = 0;
     for (let i = 0; i < dirty.length; i += 1) {
-      const connection = dirty[i] as Connection;
+      const connection = dirty[i] as HostedConnection;
       connection.dirty = false;
       connection.flush();
     }
@@ -456,8 +457,8 @@ export class RespServer implements NodeListener, ConnectionHost {
     const connection = this.#connections.get(id);
     return (
       connection && {
-        backlogBytes: connection.replyBytes + connection.unsentBytes,
-        push: (lines) => connection.push(Buffer.from(lines, 'latin1')),
+        backlogBytes: connection.output.reply.end + connection.output.unsentBytes,
+        push: (lines) => connection.replies.push(Buffer.from(lines, 'latin1')),
         disconnect: (heldBytes) => {
           if (heldBytes !== undefined) this.onEvicted(connection, 'not-reading', heldBytes);
           connection.socket.destroy();
@@ -482,8 +483,8 @@ export class RespServer implements NodeListener, ConnectionHost {
       ageSeconds: Math.floor((nowMs - session.openedMs) / 1000),
       idleSeconds: Math.floor((nowMs - session.lastInputMs) / 1000),
       inputBytes: connection.inputBytes,
-      outputBytes: connection.replyBytes,
-      unsentBytes: connection.unsentBytes + connection.inboxBytes,
+      outputBytes: connection.output.reply.end,
+      unsentBytes: connection.output.unsentBytes + (connection.output.inbox?.bytes ?? 0),
     };
   }
 }

@@ -1,14 +1,16 @@
 /**
  * The commands that a client has sent but that have not run yet: the decoder's input, followed by chunks that arrived
- * while the connection was suspended.
+ * while the connection was paused.
  *
  * Many clients send a whole pipeline before reading any reply. If the node stopped reading as soon as its output
  * blocked, both sides would deadlock. It therefore keeps reading and buffers the commands, up to a limit.
  */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import { copyBytes } from '@torc/base/bytes';
+import type { Session } from '@torc/commands/session';
 import { NEED_MORE, RespDecoder, type DecodeResult } from '@torc/wire/resp/decoder';
 import type { RespLimits } from '@torc/wire/resp/limits';
+import type { BufferOwner, BufferUsage } from './buffer-memory-limit.ts';
 
 /**
  * Minimum size of a newly allocated input buffer. The more input is already buffered, the larger the next buffer is, up
@@ -24,6 +26,8 @@ interface Chunk {
 
 export class CommandInput {
   readonly decoder: RespDecoder;
+  /** This connection's share of the node's input memory. */
+  readonly usage: BufferUsage<BufferOwner>;
   /** The number of received bytes that are queued here and have not been passed to the decoder yet. */
   waitingBytes = 0;
   #chunks: Chunk[] = [];
@@ -39,14 +43,11 @@ export class CommandInput {
    * `onMove` is called just before the method `next` relocates the bytes in the decoder's input buffer. Saved offsets
    * into that buffer are invalid afterwards.
    */
-  constructor(limits: RespLimits, pool: BufferPool, onMove: () => void) {
+  constructor(limits: RespLimits, pool: BufferPool, usage: BufferUsage<BufferOwner>, onMove: () => void) {
+    this.usage = usage;
     this.#pool = pool;
     this.#onMove = onMove;
     this.decoder = new RespDecoder(limits, pool);
-  }
-
-  get heldBytes(): number {
-    return this.decoder.heldBytes + this.waitingBytes;
   }
 
   get unreadBytes(): number {
@@ -92,11 +93,17 @@ export class CommandInput {
     this.#fed = undefined;
   }
 
+  /** Reports the memory of the buffered input and of the session's transaction. This may evict other connections. */
+  reportUsage({ transaction }: Session): void {
+    this.usage.set(this.decoder.heldBytes + this.waitingBytes + (transaction?.keptBytes ?? 0), true);
+  }
+
   /** Discards all input. */
   drop(): void {
     this.decoder.drop();
     this.#chunks = [];
     this.#fed = undefined;
     this.waitingBytes = 0;
+    this.usage.set(0, false);
   }
 }

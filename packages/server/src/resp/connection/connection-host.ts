@@ -1,15 +1,30 @@
-/** The interface through which a connection uses the server. */
+/** The interfaces through which a connection and the server use each other. */
 import type { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock } from '@torc/base/ports/clock';
+import type { Session } from '@torc/commands/session';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientEviction } from './client-eviction.ts';
 import type { ServerInfo } from '../../admin/server-info.ts';
-import type { Connection } from '../connection.ts';
+import type { ClientSocket } from '../../net/client-socket.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
 import type { BufferOwner, BufferMemoryLimit } from './buffer-memory-limit.ts';
 import type { LatencyBudget } from './load-shedder.ts';
+import type { ReplyOutput } from './reply-output.ts';
+
+export interface HostedConnection extends BufferOwner {
+  readonly session: Session;
+  readonly socket: ClientSocket;
+  readonly output: ReplyOutput;
+  readonly inputBytes: number;
+  /** Whether the server will flush this connection at the end of the event-loop turn. */
+  dirty: boolean;
+  /** Ends a pause if possible. This runs commands, so it must not be called from a commit log callback. */
+  resume(): void;
+  /** Sends the replies that no longer wait for a commit. A closing connection is closed once no replies remain. */
+  flush(): void;
+}
 
 export interface ConnectionHost {
   readonly clock: Clock;
@@ -30,27 +45,25 @@ export interface ConnectionHost {
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
   /** Reports that a connection is being closed because of its memory use. */
-  onEvicted(connection: Connection, why: ClientEviction['why'], heldBytes: number): void;
+  onEvicted(connection: HostedConnection, why: ClientEviction['why'], heldBytes: number): void;
   /** Closes a connection whose input buffer is full and whose client has read nothing for a while. */
-  stalled(connection: Connection): void;
+  stalled(connection: HostedConnection): void;
   /**
    * Schedules the connection's `flush` for the end of the event-loop turn. The replies of a turn are then sent
    * together, and a client is woken once for all of its replies.
    */
-  sendLater(connection: Connection): void;
-  /** Registers a connection whose replies wait for a write batch, to be notified when a batch commits or fails. */
-  waitForCommit(connection: Connection): void;
-  /**
-   * Registers a suspended connection, to be resumed in a later event-loop turn after a write batch commits or fails.
-   */
-  parked(connection: Connection): void;
+  sendLater(connection: HostedConnection): void;
+  /** Registers an output whose replies wait for a write batch, to be notified when a batch commits or fails. */
+  waitForCommit(output: ReplyOutput): void;
+  /** Schedules the connection to resume in a later event-loop turn, after a write batch commits or fails. */
+  resumeAfterCommit(connection: HostedConnection): void;
   /**
    * Schedules the connection to resume in the next event-loop turn, because this turn has reached its work limit.
    * `hadShare` is true if the connection has already run commands in this turn. It then resumes after the connections
    * that have not.
    */
-  parkedForTurn(connection: Connection, hadShare: boolean): void;
-  onClosed(connection: Connection): void;
+  resumeNextTurn(connection: HostedConnection, hadShare: boolean): void;
+  onClosed(connection: HostedConnection): void;
   /**
    * Adjusts the server's count of commands that are waiting for other nodes or the disk. `more` is negative when
    * commands finish.

@@ -7,7 +7,7 @@
  *    because a transaction pipelined after it would then run without its keys being watched.
  * 3. A rejection inside MULTI aborts the transaction, so a transaction runs completely or not at all.
  * 4. Nothing is rejected under `CLIENT REPLY OFF` or `SKIP`, because the client would not see the error.
- * 5. A suspended connection normally keeps reading its socket, to record when each command arrives. All connections
+ * 5. A paused connection normally keeps reading its socket, to record when each command arrives. All connections
  *    stop doing so while rejections use too much of the node's time (`@torc/node/pacing/rejection-time-limit`).
  */
 import { asciiBytes } from '@torc/base/bytes';
@@ -21,7 +21,7 @@ import type { ServerCall } from '../../admin/server-info.ts';
 import type { CommandInput } from './command-input.ts';
 
 /**
- * A connection whose commands are suspended keeps reading its socket until this many bytes are buffered. It does so to
+ * A connection whose commands are paused keeps reading its socket until this many bytes are buffered. It does so to
  * record when each command arrived.
  */
 const READ_AHEAD_BYTES = 1024 * 1024;
@@ -130,7 +130,7 @@ export class LoadShedder {
   }
 
   /**
-   * Whether this connection may keep reading its socket while its commands are suspended. Reading records when each
+   * Whether this connection may keep reading its socket while its commands are paused. Reading records when each
    * command arrived.
    */
   mayReadAhead(): boolean {

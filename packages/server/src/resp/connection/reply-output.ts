@@ -3,17 +3,22 @@
  * socket, and tracks backpressure. The messages that the connection has published are held and released together with
  * their replies. The messages that it receives as a subscriber come from its inbox.
  */
+import type { Call } from '@torc/commands/call';
 import { CommitQueue } from '@torc/node/pubsub/commit-queue';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
-import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import { writeNow } from '../../net/write-now.ts';
-import type { Connection } from '../connection.ts';
 import { leadershipLostError } from '@torc/commands/errors';
 import type { SubscriberInbox, InboxOutput } from '../pubsub/inbox.ts';
-import type { ConnectionHost } from './connection-host.ts';
+import type { RingPipeline } from '../ring/ring-pipeline.ts';
+import type { CommandInput } from './command-input.ts';
+import type { ConnectionHost, HostedConnection } from './connection-host.ts';
 import { type BufferOwner, BufferUsage } from './buffer-memory-limit.ts';
 import { UncommittedReplies } from './uncommitted-replies.ts';
+
+/** Buffered replies are sent once they reach this size, even if more commands of the same read have yet to run. */
+export const REPLY_BYTES: number = 256 * 1024;
 
 const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
 
@@ -28,24 +33,33 @@ const REPLY_SHARE = 0.25;
 const HELD_MESSAGE_BYTES = 1024 * 1024;
 
 export class ReplyOutput implements InboxOutput {
-  readonly reply: ReplyBuffer = new ReplyBuffer();
+  readonly reply: ReplyBuffer;
   /** Whether the client is reading too slowly, so that replies must wait until the socket drains. */
   isBlocked = false;
+  /** Whether this output is on the server's list of those that wait for a write batch to become durable. */
+  isWaiting = false;
   readonly held: UncommittedReplies = new UncommittedReplies();
   /** Present once the connection has subscribed. */
   inbox: SubscriberInbox | undefined;
   readonly #host: ConnectionHost;
   readonly #socket: ClientSocket;
-  readonly #connection: Connection;
+  readonly #connection: HostedConnection;
+  readonly #call: Call;
+  readonly #input: CommandInput;
+  readonly #ring: RingPipeline;
   readonly #unsent: BufferUsage<BufferOwner>;
   #published: CommitQueue | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
 
-  constructor(host: ConnectionHost, socket: ClientSocket, connection: Connection) {
+  constructor(host: ConnectionHost, connection: HostedConnection, call: Call, input: CommandInput, ring: RingPipeline) {
+    this.reply = call.reply;
     this.#host = host;
-    this.#socket = socket;
+    this.#socket = connection.socket;
     this.#connection = connection;
+    this.#call = call;
+    this.#input = input;
+    this.#ring = ring;
     this.#unsent = new BufferUsage(host.outputMemory, connection);
   }
 
@@ -58,17 +72,14 @@ export class ReplyOutput implements InboxOutput {
     return this.#published !== undefined && this.#published.bytes >= HELD_MESSAGE_BYTES;
   }
 
-  /** The bytes of replies that the socket has not sent yet. */
-  get socketBytes(): number {
-    return Math.max(0, this.#socket.writableLength - this.#sharedBytes);
+  /** Bytes of replies that the client has not read: buffered in the socket, or queued behind pending replies. */
+  get unsentBytes(): number {
+    return Math.max(0, this.#socket.writableLength - this.#sharedBytes) + this.#ring.heldBytes;
   }
 
-  /**
-   * Whether the client has so many unread replies that its commands must stop running. The limit is a fraction of
-   * `waitingBytes`, the size of the client's buffered commands.
-   */
-  isBehind(waitingBytes: number): boolean {
-    return this.reply.end + this.#connection.unsentBytes >= waitingBytes * REPLY_SHARE;
+  /** Whether unread replies have reached their limit, so that no command runs and no forwarded reply is written. */
+  get isBehind(): boolean {
+    return this.isBlocked && this.reply.end + this.unsentBytes >= this.#input.waitingBytes * REPLY_SHARE;
   }
 
   /**
@@ -76,11 +87,10 @@ export class ReplyOutput implements InboxOutput {
    * write.
    */
   hold(batch: number, replies: 0 | 1, isRead = false): void {
-    const { call } = this.#connection;
-    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, call.replyBegin, replies, isRead);
+    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, this.#call.replyBegin, replies, isRead);
     // If any reply is waiting for a write batch, ask the server to notify this connection of the commit. This cannot
     // wait until the end of the event-loop turn, because the batch may commit before then.
-    if (this.held.any) this.#host.waitForCommit(this.#connection);
+    if (this.held.any) this.#host.waitForCommit(this);
   }
 
   /** Takes the messages from the session's outbox, and publishes them when the replies so far are released. */
@@ -90,32 +100,30 @@ export class ReplyOutput implements InboxOutput {
     for (const message of this.#connection.session.outbox.take()) this.#published.add(this.held.lastBatch, message);
   }
 
-  /**
-   * Allows sending the replies that were waiting for write batch `batch` or an earlier one to become durable. Returns
-   * whether there were any such replies.
-   */
-  release(batch: number): boolean {
+  /** Sends the replies that were waiting for write batch `batch` or an earlier one to become durable. */
+  release(batch: number): void {
     this.#published?.committed(batch);
     this.inbox?.wake();
-    return this.held.release(batch);
+    if (this.held.release(batch)) this.flush();
   }
 
   /**
-   * Replaces the unsent replies that depend on failed write batches with errors. Returns whether any were replaced.
+   * Replaces the unsent replies that depend on failed write batches with errors.
    * - If `isAbove` is false, the failed batch is `batch`, which was rejected.
    * - If `isAbove` is true, the failed batches are all those newer than `batch`, and their outcome is unknown.
    */
-  refuse(batch: number, isAbove: boolean): boolean {
+  refuse(batch: number, isAbove: boolean): void {
+    this.#ring.abandon();
     const voided = isAbove ? this.held.refuseAbove(batch) : this.held.refuse(batch);
-    if (voided === undefined) return false;
+    if (voided === undefined) return;
     this.#published?.dropAbove(isAbove ? batch : batch - 1);
     this.inbox?.wake();
     this.reply.end = voided.from;
     for (let left = voided.replies; left > 0; left -= 1) {
       this.reply.error(isAbove ? leadershipLostError(this.held.wasRead(left)) : DISK_FULL);
     }
-    this.#connection.call.replyBegin = this.reply.end;
-    return true;
+    this.#call.replyBegin = this.reply.end;
+    this.flush();
   }
 
   /** Writes to the socket the replies that no longer wait for a commit. */
@@ -131,7 +139,7 @@ export class ReplyOutput implements InboxOutput {
     // memory must not be reused.
     this.reply.discard(bytes, isLent);
     this.held.shift(bytes);
-    this.#connection.call.replyBegin -= bytes;
+    this.#call.replyBegin -= bytes;
     this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
     if (isLent || this.#unsent.bytes > 0) this.reportUsage(!isLent);
   }
@@ -174,6 +182,17 @@ export class ReplyOutput implements InboxOutput {
     this.#socket.destroy();
   }
 
+  /**
+   * Closes the connection to free the memory of its unread replies. Returns false, leaving it open, if there are no
+   * such replies. No error is sent, since the client is not reading.
+   */
+  evict(): boolean {
+    const heldBytes = this.unsentBytes;
+    this.drop();
+    if (heldBytes > 0) this.disconnect(heldBytes);
+    return heldBytes > 0;
+  }
+
   /** Called when the socket has drained. */
   drained(): void {
     this.isBlocked = false;
@@ -187,7 +206,7 @@ export class ReplyOutput implements InboxOutput {
    * the client has just read some of them.
    */
   reportUsage(madeProgress: boolean): void {
-    this.#unsent.set(this.#connection.unsentBytes, madeProgress);
+    this.#unsent.set(this.unsentBytes, madeProgress);
   }
 
   /**

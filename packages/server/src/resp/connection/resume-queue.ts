@@ -1,5 +1,5 @@
 /**
- * A fair queue of connections that were suspended because the time budget for commands in one event-loop turn was used
+ * A fair queue of connections that were paused because the time budget for commands in one event-loop turn was used
  * up. A connection that did not get to run any command in that turn has priority over one that did. Connections with
  * the same priority resume in arrival order.
  */
@@ -25,8 +25,8 @@ export class ResumeQueue<C> {
    * Resumes queued connections for as long as `mayGoOn` returns true. Returns `false` if some are still queued; the
    * next call resumes those first.
    *
-   * The queue has two groups. Connections that were suspended before running any command resume first. Then `between`
-   * is called, and the connections that were suspended after running commands resume.
+   * The queue has two groups. Connections that were paused before running any command resume first. Then `between`
+   * is called, and the connections that were paused after running commands resume.
    */
   run(resume: (one: C) => void, mayGoOn: () => boolean, between: () => void): boolean {
     const behind = [...this.#behind];

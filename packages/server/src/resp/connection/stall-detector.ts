@@ -13,7 +13,7 @@ interface StallHost<C> {
   stalled(connection: C): void;
 }
 
-export class StallDetector<C extends { readonly unsentBytes: number }> {
+export class StallDetector<C extends { readonly output: { readonly unsentBytes: number } }> {
   readonly #host: StallHost<C>;
   readonly #connection: C;
   #timer: Timer | undefined;
@@ -25,10 +25,10 @@ export class StallDetector<C extends { readonly unsentBytes: number }> {
 
   begin(): void {
     if (this.#timer !== undefined) return;
-    const before = this.#connection.unsentBytes;
+    const before = this.#connection.output.unsentBytes;
     this.#timer = this.#host.clock.setTimer(STALL_MS, () => {
       this.#timer = undefined;
-      if (this.#connection.unsentBytes < before) this.begin();
+      if (this.#connection.output.unsentBytes < before) this.begin();
       else this.#host.stalled(this.#connection);
     });
   }

@@ -93,11 +93,11 @@ export class DrainRedirector {
 /** Notifies all open connections whenever this node, about to be removed, has handed over its last replica. */
 export function announceWhenDraining(
   { ring: { growth } }: RingHost,
-  connections: ReadonlyMap<number, { announceDeparture(): void }>,
+  connections: ReadonlyMap<number, { readonly replies: { announceDeparture(): void } }>,
 ): void {
   let wasDraining = growth.isDraining;
   growth.onChange(() => {
-    if (growth.isDraining && !wasDraining) for (const one of connections.values()) one.announceDeparture();
+    if (growth.isDraining && !wasDraining) for (const one of connections.values()) one.replies.announceDeparture();
     wasDraining = growth.isDraining;
   });
 }

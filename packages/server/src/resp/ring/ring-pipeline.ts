@@ -277,8 +277,8 @@ export class RingPipeline {
     const { outbox } = session;
     if (!this.#replies.any || (reply.end === began && outbox.size === 0)) return;
     const bytes = reply.copyFrom(began);
-    const parked = outbox.size === 0 ? bytes : withMessages(bytes, outbox, outbox.take());
-    this.#replies.add(parked, batch, isRead, bytes.length === 0 ? 0 : replies);
+    const queued = outbox.size === 0 ? bytes : withMessages(bytes, outbox, outbox.take());
+    this.#replies.add(queued, batch, isRead, bytes.length === 0 ? 0 : replies);
     reply.end = began;
   }
 

@@ -1,0 +1,147 @@
+/**
+ * Ends a connection: at shutdown, after an error or an exceeded limit, or when the client has closed its side. In each
+ * case `Session.closing` stops further commands, and the socket is closed once no reply is outstanding.
+ */
+import { COMMAND_READY } from '@torc/wire/resp/decoder';
+import { MAX_BYTES_BEFORE_LOGIN } from '@torc/commands/admin/clients/client-access';
+import * as errors from './connection-errors.ts';
+import type { ConnectionParts } from './connection-parts.ts';
+import type { FlowControl } from './flow-control.ts';
+import { lingeringClose } from './lingering-close.ts';
+import type { ReplySequencer } from './reply-sequencer.ts';
+
+/**
+ * During shutdown, new commands get the `NODE_STOPPING` error. Once a connection has this many bytes of such errors,
+ * its further commands get no reply.
+ */
+const MAX_REFUSAL_BYTES: number = 1024 * 1024;
+
+export class ConnectionCloser {
+  /** Whether the server is shutting down, so that new commands are rejected instead of being discarded. */
+  isFinishing = false;
+  #hasInputEnded = false;
+  /** Bytes received while unauthenticated. */
+  #anonymousBytes = 0;
+  readonly #parts: ConnectionParts;
+  readonly #flow: FlowControl;
+  readonly #replies: ReplySequencer;
+
+  constructor(parts: ConnectionParts, flow: FlowControl, replies: ReplySequencer) {
+    this.#parts = parts;
+    this.#flow = flow;
+    this.#replies = replies;
+  }
+
+  get hasPendingReplies(): boolean {
+    const { blocked, dispatcher, output, ring } = this.#parts;
+    return output.holds || ring.any || dispatcher.isUnderWay || blocked.isActive;
+  }
+
+  /** Closes the socket if the connection is ending and all its replies have been sent. */
+  closeIfDone(): void {
+    const { call, socket } = this.#parts;
+    const isEnding = call.session.closing || (this.#hasInputEnded && !this.#flow.isPaused);
+    if (!isEnding || this.hasPendingReplies) return;
+    call.session.closing = true;
+    if (!socket.writableEnded) lingeringClose(socket);
+  }
+
+  /** Begins the shutdown. The connection is closed after replying to the commands in progress. */
+  finish(): void {
+    const { blocked, call, dispatcher } = this.#parts;
+    if (call.session.closing) return;
+    call.session.closing = true;
+    this.isFinishing = true;
+    if (blocked.isActive) blocked.stop();
+    else if (!dispatcher.isUnderWay) this.refuseRest();
+  }
+
+  /** Rejects the complete commands that have not started, so the client can send them to another node. */
+  refuseRest(): void {
+    const { call, connection, input } = this.#parts;
+    while (call.reply.end < MAX_REFUSAL_BYTES && input.next() === COMMAND_READY) {
+      if (call.session.replies === 'on') this.#replies.error(errors.NODE_STOPPING);
+    }
+    input.keep();
+    if (call.reply.end >= MAX_REFUSAL_BYTES) this.#discardInput();
+    this.#flow.stopCommands();
+    if (!this.hasPendingReplies) connection.flush();
+  }
+
+  protocolError(): void {
+    const { call, host, input } = this.#parts;
+    host.info.protocolErrors += 1;
+    call.session.closing = true;
+    this.#replies.error(`ERR ${input.decoder.problem}`);
+  }
+
+  /**
+   * Limits the bytes that a client may send before it authenticates. The check runs after the commands from a socket
+   * read have been executed. A client can therefore send AUTH and a long pipeline together without exceeding the limit.
+   */
+  limitAnonymous(length: number): void {
+    const { call, host, output } = this.#parts;
+    this.#anonymousBytes = call.session.account === undefined ? this.#anonymousBytes + length : 0;
+    // Do not enforce the limit on unauthenticated input while received commands are waiting to run, because one of them
+    // may be AUTH. The client cannot exploit this to make the input buffer grow, because the socket is paused
+    // meanwhile. If the output is blocked, the socket is still being read, so the limit is enforced.
+    const mayYetLogIn = this.#flow.isPaused && !output.isBlocked;
+    if (this.#anonymousBytes <= MAX_BYTES_BEFORE_LOGIN || mayYetLogIn || call.session.closing) return;
+    host.info.protocolErrors += 1;
+    this.#endWith(errors.TOO_MUCH_INPUT_BEFORE_AUTH);
+  }
+
+  /** Ends the wait of a blocking command if its client has left, or can no longer be seen to leave. */
+  limitBlocked(): void {
+    const { blocked, host, input } = this.#parts;
+    if (this.#hasInputEnded) this.#endWith(errors.CLOSED_WHILE_BLOCKED);
+    else if (input.waitingBytes >= host.maxWaitingBytes) blocked.end(errors.INPUT_FULL_WHILE_BLOCKED);
+  }
+
+  /** Frees the buffered input. The client gets an error, and the connection is closed. */
+  evictInput(): void {
+    const { connection, host, input } = this.#parts;
+    const isBehind = input.waitingBytes > 0;
+    host.onEvicted(connection, isBehind ? 'sends-without-reading' : 'half-sent', input.usage.bytes);
+    this.#endWith(isBehind ? errors.UNREAD_REPLIES_EVICTED : errors.INCOMPLETE_COMMAND_EVICTED);
+  }
+
+  /** Called when the client has closed its side. The commands that it has sent still run. */
+  inputEnded(): void {
+    const { blocked, connection } = this.#parts;
+    this.#hasInputEnded = true;
+    // The client may be gone, so a blocking command must not take anything more.
+    if (blocked.isWaiting) this.#endWith(errors.CLOSED_WHILE_BLOCKED);
+    else blocked.end(errors.CLOSED_WHILE_BLOCKED);
+    if (!this.hasPendingReplies && !this.#flow.isPaused) connection.flush();
+  }
+
+  socketClosed(): void {
+    const { blocked, call, connection, host, output } = this.#parts;
+    // Setting `closing` also cancels any long-running command of this connection.
+    call.session.closing = true;
+    this.#flow.socketClosed();
+    host.info.access.end(call.session);
+    this.#discardInput();
+    blocked.end();
+    output.drop();
+    output.closeInbox();
+    host.onClosed(connection);
+  }
+
+  #endWith(error: string): void {
+    const { blocked, call, connection, host } = this.#parts;
+    this.#discardInput();
+    call.session.closing = true;
+    if (blocked.isActive) blocked.end(error);
+    else this.#replies.error(error);
+    host.sendLater(connection);
+    this.#flow.stopCommands();
+  }
+
+  #discardInput(): void {
+    this.isFinishing = false;
+    this.#parts.input.drop();
+    this.#parts.call.session.transaction = undefined;
+  }
+}

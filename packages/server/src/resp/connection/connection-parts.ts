@@ -1,0 +1,24 @@
+/** The objects that make up one connection, for the classes that coordinate several of them. */
+import type { ServerCall } from '../../admin/server-info.ts';
+import type { ClientSocket } from '../../net/client-socket.ts';
+import type { Dispatcher } from '../dispatcher.ts';
+import type { RingPipeline } from '../ring/ring-pipeline.ts';
+import type { BlockingRunner } from './blocking-runner.ts';
+import type { CommandInput } from './command-input.ts';
+import type { ConnectionHost, HostedConnection } from './connection-host.ts';
+import type { LoadShedder } from './load-shedder.ts';
+import type { ReplyOutput } from './reply-output.ts';
+
+export interface ConnectionParts {
+  readonly host: ConnectionHost;
+  readonly connection: HostedConnection;
+  readonly socket: ClientSocket;
+  readonly call: ServerCall;
+  readonly input: CommandInput;
+  readonly output: ReplyOutput;
+  readonly ring: RingPipeline;
+  readonly dispatcher: Dispatcher;
+  readonly blocked: BlockingRunner;
+  /** Undefined if the node has no latency budget. */
+  readonly loadShedder: LoadShedder | undefined;
+}

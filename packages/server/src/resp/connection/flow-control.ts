@@ -1,0 +1,127 @@
+/**
+ * Decides whether a connection may run its next command, and whether its socket is read meanwhile. It owns the
+ * connection's state (`connection-state.ts`), and registers a paused connection for the event that resumes it.
+ */
+import type { HostedConnection } from './connection-host.ts';
+import type { ConnectionParts } from './connection-parts.ts';
+import { type ConnectionState, type PauseReason, transition } from './connection-state.ts';
+import { REPLY_BYTES } from './reply-output.ts';
+import { StallDetector } from './stall-detector.ts';
+
+/** A connection stops running commands while the storage engine has this many bytes of writes waiting for a sync. */
+const OPEN_BYTES = 8 * 1024 * 1024;
+
+/** The work budget is spent by asking for it, so the loop that runs commands checks it, and calls `yieldTurn`. */
+type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
+
+export class FlowControl {
+  #state: ConnectionState = 'running';
+  readonly #parts: ConnectionParts;
+  readonly #stall: StallDetector<HostedConnection>;
+
+  constructor(parts: ConnectionParts) {
+    this.#parts = parts;
+    this.#stall = new StallDetector(parts.host, parts.connection);
+  }
+
+  get state(): ConnectionState {
+    return this.#state;
+  }
+
+  get isPaused(): boolean {
+    return this.#state !== 'running' && this.#state !== 'closing';
+  }
+
+  /** Returns the reason why the next command cannot run now, if there is one. */
+  obstacle(): Obstacle | undefined {
+    const { blocked, dispatcher, host, output, ring } = this.#parts;
+    if (dispatcher.isWaiting) return 'awaiting-work';
+    if (blocked.isActive) return 'blocked';
+    // Replies are sent in order, so the replies to further commands would only pile up in memory.
+    if (ring.any ? ring.mustWait() : ring.isWaiting) return 'awaiting-ring';
+    if (output.isBehind) return 'awaiting-client';
+    const isFull =
+      output.holdsTooManyMessages || output.reply.end >= REPLY_BYTES || host.node.engine.openBytes >= OPEN_BYTES;
+    return isFull ? 'awaiting-commit' : undefined;
+  }
+
+  /** Only `awaiting-commit` needs the server. The other pauses end with an event of the connection itself. */
+  pause(reason: Obstacle): void {
+    this.#enterPause(reason);
+    if (reason === 'awaiting-commit') this.#parts.host.resumeAfterCommit(this.#parts.connection);
+  }
+
+  /** Pauses until the next event-loop turn. `hadShare` says whether the connection has run commands in this one. */
+  yieldTurn(hadShare: boolean): void {
+    this.#enterPause('awaiting-turn');
+    this.#parts.host.resumeNextTurn(this.#parts.connection, hadShare);
+  }
+
+  /** Called when a blocking command has its reply. The connection is still running if the command never waited. */
+  unblock(): void {
+    if (this.#state !== 'blocked') return;
+    this.#enter('awaiting-turn');
+    this.#parts.host.resumeNextTurn(this.#parts.connection, false);
+  }
+
+  /** Ends a pause unless there is still an obstacle. If it returns true, the caller must run the buffered commands. */
+  tryResume(): boolean {
+    if (!this.isPaused || this.#parts.socket.destroyed) return false;
+    const obstacle = this.obstacle();
+    if (obstacle === undefined) this.#enter('running');
+    else this.pause(obstacle);
+    return obstacle === undefined;
+  }
+
+  /**
+   * Runs no further commands, but keeps reading the socket. Closing a socket with unread input causes a TCP reset,
+   * which could discard replies that the client has not received yet.
+   */
+  stopCommands(): void {
+    this.#enter('closing');
+    this.#parts.socket.resume();
+  }
+
+  socketDrained(): void {
+    this.#stall.end();
+  }
+
+  socketClosed(): void {
+    this.#enter('closing');
+    this.#stall.end();
+  }
+
+  /**
+   * Decides whether a paused connection keeps reading its socket. Reading continues if the client is not reading
+   * replies, because it may be blocked sending a long pipeline.
+   */
+  updateReading(): void {
+    if (!this.isPaused) return;
+    const { host, input, output, socket } = this.#parts;
+    const isFull = input.waitingBytes >= host.maxWaitingBytes;
+    const { isBlocked } = output;
+    if (isBlocked ? !isFull : this.#readsAhead()) socket.resume();
+    else socket.pause();
+    if (isBlocked && isFull) this.#stall.begin();
+    else this.#stall.end();
+  }
+
+  /** Only reading shows that a blocked client has left, and when each command arrived, for the latency budget. */
+  #readsAhead(): boolean {
+    const { blocked, call, host, input, loadShedder } = this.#parts;
+    if (blocked.isActive) return input.waitingBytes <= blocked.readAheadBytes;
+    if (loadShedder === undefined || call.session.account === undefined) return false;
+    return host.inputMemory.bytes < host.inputMemory.maxBytes / 2 && loadShedder.mayReadAhead();
+  }
+
+  #enterPause(reason: PauseReason): void {
+    const { loadShedder, ring } = this.#parts;
+    this.#enter(reason);
+    if (loadShedder !== undefined) loadShedder.scope = ring.isWaiting ? 'ring' : 'node';
+    this.updateReading();
+  }
+
+  #enter(state: ConnectionState): void {
+    this.#state = transition(this.#state, state);
+  }
+}

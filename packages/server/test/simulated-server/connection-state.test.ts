@@ -1,0 +1,103 @@
+/** Takes a connection through its states on a standalone node. The ring's tests pass through `awaiting-ring`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TURN_BUDGET_MS } from '@torc/node/time/turn-time-budget';
+import { Connection } from '../../src/resp/connection.ts';
+import { type ConnectionState, transition } from '../../src/resp/connection/connection-state.ts';
+import { REPLY_BYTES } from '../../src/resp/connection/reply-output.ts';
+import { FakeSocket } from './fake-socket.ts';
+import { encodeCommands, PlainClient } from './plain-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+class ObservedClient {
+  received = '';
+  readonly socket = new FakeSocket({ highWaterMark: 1024, onSent: (bytes) => (this.received += bytes.toString()) });
+  readonly connection: Connection;
+  readonly world: RespWorld;
+
+  constructor(world: RespWorld) {
+    this.world = world;
+    this.connection = new Connection(world.server, this.socket.asSocket(), 1000);
+  }
+
+  get state(): ConnectionState {
+    return this.connection.flow.state;
+  }
+
+  /** The connection handles the commands before this returns. */
+  send(...commands: string[]): void {
+    this.socket.emit('data', encodeCommands(commands));
+  }
+
+  async receives(ending: string): Promise<void> {
+    assert.ok(await this.world.scheduler.runUntil(() => this.received.endsWith(ending), 10_000), this.state);
+  }
+
+  async resumesAndAnswersPing(): Promise<void> {
+    await this.receives('+PONG\r\n');
+    assert.equal(this.state, 'running');
+  }
+}
+
+async function connect(): Promise<ObservedClient> {
+  return new ObservedClient(await RespWorld.open({ hasLedger: false }));
+}
+
+test('a connection awaits work until CLIENT PAUSE ends, even if it is resumed earlier', async () => {
+  const client = await connect();
+  client.send('CLIENT PAUSE 60000', 'PING');
+  client.connection.resume();
+  assert.equal(client.state, 'awaiting-work');
+  client.world.server.info.pauses.unpause();
+  await client.resumesAndAnswersPing();
+});
+
+test("a blocked connection that is served by another's command resumes in the next turn", async () => {
+  const client = await connect();
+  client.send('BLPOP list 0', 'PING');
+  assert.equal(client.state, 'blocked');
+  new PlainClient(client.world).socket.emit('data', encodeCommands(['RPUSH list a']));
+  assert.equal(client.state, 'awaiting-turn');
+  await client.resumesAndAnswersPing();
+});
+
+test('a connection awaits its client until the unread replies are read', async () => {
+  const client = await connect();
+  client.socket.stall();
+  client.send(`ECHO ${'x'.repeat(REPLY_BYTES)}`, 'PING');
+  assert.equal(client.state, 'awaiting-client');
+  client.socket.drain();
+  await client.resumesAndAnswersPing();
+});
+
+test('a connection awaits a commit while its reply buffer is full behind a write', async () => {
+  const client = await connect();
+  client.send('SET k v', `ECHO ${'x'.repeat(REPLY_BYTES)}`, 'PING');
+  assert.equal(client.state, 'awaiting-commit');
+  await client.resumesAndAnswersPing();
+});
+
+test("a connection awaits the next turn once this turn's budget is used up", async () => {
+  const client = await connect();
+  const { clock, server } = client.world;
+  server.info.stats.ran = () => clock.block(TURN_BUDGET_MS);
+  client.send(...Array<string>(20).fill('ECHO a'), 'PING');
+  assert.equal(client.state, 'awaiting-turn');
+  await client.resumesAndAnswersPing();
+});
+
+test('at shutdown, a paused connection rejects its remaining commands and is not resumed', async () => {
+  const client = await connect();
+  client.send('CLIENT PAUSE 60000', 'PING');
+  client.connection.closer.finish();
+  await client.receives('retry on another node, or later\r\n');
+  client.world.server.info.pauses.unpause();
+  client.connection.resume();
+  assert.equal(client.state, 'closing');
+});
+
+test('a transition that is not in the table violates an invariant', () => {
+  assert.throws(() => transition('closing', 'running'), /^InvariantError: .* from closing to running/);
+  assert.throws(() => transition('blocked', 'running'), /^InvariantError/);
+  assert.throws(() => transition('awaiting-commit', 'blocked'), /^InvariantError/);
+});
