@@ -26,8 +26,8 @@ const SCRIPTED: ReadonlySet<string> = new Set(
   ].flatMap((names) => names.split(' ')),
 );
 
-/** Commands that Torc does not allow inside MULTI. */
-const NOT_IN_MULTI: ReadonlySet<string> = new Set(['keys', 'randomkey']);
+/** Commands that Torc never allows inside MULTI, or only in some states, such as before any library is loaded. */
+const NOT_IN_MULTI: ReadonlySet<string> = new Set(['keys', 'randomkey', 'function|restore', 'function|flush']);
 
 const CONNECTIONS = 3;
 const BATCH = 25;
@@ -152,7 +152,7 @@ interface Made {
  * Generates a batch of commands, mostly string, key and bitmap commands. Inside a transaction, EXEC is chosen more
  * often.
  */
-function makeBatch(talk: Talk, { rows }: RandomRunOptions, random: SeededRandom): Made[] {
+function makeBatch(talk: Talk, { rows, isTagged }: RandomRunOptions, random: SeededRandom): Made[] {
   const batch: Made[] = [];
   const data = rows.filter(({ group }) => ['string', 'generic', 'bitmap'].includes(group));
   // Whether a transaction may be open. Once a batch contains MULTI, this stays true for the rest of the batch.
@@ -163,6 +163,8 @@ function makeBatch(talk: Talk, { rows }: RandomRunOptions, random: SeededRandom)
         ? (COMMANDS.findByName('exec') as Command)
         : random.pick(random.chance(75) ? data : rows);
     if (inside && NOT_IN_MULTI.has(row.name)) continue;
+    // In a sharded database, a queued DBSIZE also counts the later writes of its transaction.
+    if (inside && isTagged === true && row.name === 'dbsize') continue;
     const command = randomCommand(row, random);
     if (row.name === 'multi') inside = true;
     batch.push({ row, command });
