@@ -1,6 +1,6 @@
 /**
  * The pending entries of one consumer group. A file lists their delivery times and counts first, and their consumers
- * afterwards, so the reader has to remember them. It keeps 32 bytes for each, up to a limit.
+ * afterwards, so the reader has to remember them. It keeps 33 bytes for each, up to a limit.
  */
 import { CodecError } from '@torc/base/errors';
 import { compareEntryIds } from '../entry-id.ts';
@@ -18,6 +18,8 @@ export class PendingTable {
   #rows = new BigUint64Array(16 * COLUMNS);
   #count = 0;
   #isComplete = true;
+  /** Has 1 for each row that a consumer has listed. */
+  #assigned: Uint8Array | undefined;
 
   /** Whether every added entry was remembered. */
   get isComplete(): boolean {
@@ -41,13 +43,19 @@ export class PendingTable {
     this.#count += 1;
   }
 
-  /** An entry that was not remembered counts as delivered once, long ago. */
-  get(id: EntryId): PendingEntry {
+  /**
+   * Returns an entry for its one consumer, after all entries have been added. An entry that was not remembered counts
+   * as delivered once, long ago.
+   */
+  assign(id: EntryId): PendingEntry {
+    const assigned = (this.#assigned ??= new Uint8Array(this.#count));
     let low = 0;
     for (let high = this.#count; low < high; ) {
       const row = (low + high) >>> 1;
       const order = this.#compare(row, id);
       if (order === 0) {
+        if (assigned[row] === 1) throw new CodecError('a pending entry is assigned twice');
+        assigned[row] = 1;
         return { id, deliveredAtMs: Number(this.#cell(row, DELIVERED_AT)), deliveries: this.#cell(row, DELIVERIES) };
       }
       if (order < 0) low = row + 1;

@@ -88,7 +88,7 @@ function* group(input: Input, key: RdbKey, layout: number): ContentParser {
 function* pendingEntries(input: Input, table: PendingTable, count: number): ContentParser {
   const batch = new Batch<PendingEntry>((entries) => ({ kind: 'pending', entries }));
   for (let left = count; left > 0; left -= 1) {
-    if (batch.add(table.get(idOfBytes(yield* input.raw(ID_BYTES))), 0)) yield* batch.flush();
+    if (batch.add(table.assign(idOfBytes(yield* input.raw(ID_BYTES))), 0)) yield* batch.flush();
   }
   yield* batch.flush();
 }

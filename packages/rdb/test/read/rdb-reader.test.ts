@@ -155,6 +155,14 @@ test('inconsistent values are rejected', () => {
   }
 });
 
+test('a pending entry that is listed twice is rejected, although the number of entries is right', () => {
+  const group = `01 'g' 0601 01  02 ${ID} ${TIME} 01 ${ID.replace('5', '6')} ${TIME} 01`;
+  for (const consumers of [`02 'a' ${TIME} 01 ${ID} 'b' ${TIME} 01 ${ID}`, `01 'a' ${TIME} 02 ${ID} ${ID}`]) {
+    const file = fileOf(`13 'stream' 00 00 0601 0000 0000 02  ${group}  ${consumers}`);
+    assert.throws(() => eventsOf(file), /pending entry is assigned twice/);
+  }
+});
+
 test('the elements of a huge key are emitted in batches while it is still arriving', () => {
   const reader = new RdbReader();
   reader.push(Buffer.concat([Buffer.from('REDIS0010'), bytesOf(`01 'huge' 81 0000010000000000`)]));
