@@ -25,7 +25,7 @@ export class S3Target implements BackupTarget {
   constructor(location: string, environment: Environment, retryPolicy: RetryPolicy = RETRY_POLICIES.objectStore) {
     const variable = (name: string): string | undefined => environment[name]?.trim() || undefined;
     const [bucket = '', ...folders] = location.slice('s3://'.length).split('/').filter(Boolean);
-    if (!/^[\w.-]+$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder))) {
+    if (!/^[\w.-]+$/.test(bucket) || [bucket, ...folders].some((segment) => /^\.\.?$/.test(segment))) {
       throw new InvalidArgumentError('invalid S3 location: expected s3://bucket or s3://bucket/prefix');
     }
     const [accessKeyId, secretAccessKey] = [variable('AWS_ACCESS_KEY_ID'), variable('AWS_SECRET_ACCESS_KEY')];

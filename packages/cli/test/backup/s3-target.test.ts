@@ -19,6 +19,12 @@ beforeEach(() => {
   for (const name of NAMES) server.objects.set(`torc/${name}`, Buffer.from(name));
 });
 
+test('an S3 location is rejected if its bucket or a folder is "." or ".."', () => {
+  for (const location of ['s3://..', 's3://./bucket', 's3://../bucket/torc', 's3://bucket/..']) {
+    assert.throws(() => new S3Target(location, environment), /invalid S3 location/, location);
+  }
+});
+
 describe('an S3 listing', () => {
   test('returns the objects of all pages', async () => {
     assert.deepEqual(await listed(), NAMES);
