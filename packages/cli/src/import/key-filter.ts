@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { ContentEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
-import type { ImportKey, KeySink, KeyType, OptionalPromise } from './key-sink.ts';
+import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
 import type { ImportTally } from './tally.ts';
 
 const MAX_KEY_BYTES = 64 * 1024;
@@ -101,17 +101,29 @@ export class KeyFilter {
     const db = this.#databases.targetOf(event.key.db);
     const opening = this.#ensureOpen(db);
     if (opening !== undefined) return opening.then(() => this.#key(event));
-    const key =
-      db === undefined ? undefined : this.#admit(event.key, db, event.kind === 'begin' ? event.type : 'string');
-    if (key !== undefined) this.hasPassedKeys = true;
-    if (event.kind === 'begin') {
-      this.#open = key;
-      this.#isSkipping = key === undefined;
-      this.#hasContent = event.type === 'stream';
-      if (key !== undefined) this.#sink.begin(key);
+    this.#isSkipping = event.kind === 'begin';
+    if (db === undefined) return undefined;
+    const { db: sourceDb, name, expiresAtMs } = event.key;
+    const type = event.kind === 'begin' ? event.type : 'string';
+    const key: ImportKey = { db, sourceDb, name, type, expiresAtMs, sizeBytes: name.length, state: 'reading' };
+    const problem = problemOf(key);
+    if (expiresAtMs !== undefined && expiresAtMs <= Date.now()) {
+      this.#tally.expired += 1;
+      return problem === undefined ? this.#sink.omit(key) : undefined;
+    }
+    if (problem !== undefined) {
+      this.#tally.fail(key, `skipped: ${problem}`);
       return undefined;
     }
-    if (key === undefined || !this.#fits(key, event.value)) return undefined;
+    this.hasPassedKeys = true;
+    if (event.kind === 'begin') {
+      this.#open = key;
+      this.#isSkipping = false;
+      this.#hasContent = type === 'stream';
+      this.#sink.begin(key);
+      return undefined;
+    }
+    if (!this.#fits(key, event.value)) return undefined;
     this.#tally.count(key);
     return this.#sink.string(key, event.value);
   }
@@ -120,15 +132,6 @@ export class KeyFilter {
     if (db === undefined || db >= DATABASE_COUNT || this.#openDatabases.has(db)) return undefined;
     this.#openDatabases.add(db);
     return this.#sink.openDatabase(db);
-  }
-
-  #admit({ db: sourceDb, name, expiresAtMs }: RdbKey, db: number, type: KeyType): ImportKey | undefined {
-    const key: ImportKey = { db, sourceDb, name, type, expiresAtMs, sizeBytes: name.length, state: 'reading' };
-    if (expiresAtMs !== undefined && expiresAtMs <= Date.now()) this.#tally.expired += 1;
-    else if (db >= DATABASE_COUNT) this.#tally.fail(key, 'skipped: Torc has databases 0 to 15; choose one with --map');
-    else if (name.length > MAX_KEY_BYTES) this.#tally.fail(key, 'skipped: the key is longer than 64 KiB');
-    else return key;
-    return undefined;
   }
 
   #content(key: ImportKey, whole: ContentEvent): OptionalPromise {
@@ -174,7 +177,7 @@ export class KeyFilter {
     if (key === undefined) return undefined;
     if (!this.#hasContent) {
       if (key.type === 'hash') this.#tally.expired += 1;
-      return this.#sink.abort(key);
+      return this.#sink.abort(key)?.then(() => this.#sink.omit(key)) ?? this.#sink.omit(key);
     }
     this.#tally.count(key);
     return this.#sink.end(key);
@@ -201,6 +204,12 @@ export class KeyFilter {
       this.#tally.report({ sourceDb: key.db, name: key.name }, problem);
     }
   }
+}
+
+/** Returns the reason why the target cannot have a key of this name, if there is one. */
+function problemOf({ db, name }: ImportKey): string | undefined {
+  if (db >= DATABASE_COUNT) return 'Torc has databases 0 to 15; choose one with --map';
+  return name.length > MAX_KEY_BYTES ? 'the key is longer than 64 KiB' : undefined;
 }
 
 /** Returns `undefined` if no field is left. */

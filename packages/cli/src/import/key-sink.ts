@@ -29,6 +29,8 @@ export interface KeySink {
   content(key: ImportKey, event: ContentEvent): OptionalPromise;
   end(key: ImportKey): OptionalPromise;
   abort(key: ImportKey): OptionalPromise;
+  /** Reports a key that is expired or empty. If it had a `begin`, this follows its `abort`. */
+  omit(key: ImportKey): OptionalPromise;
   /** Resolves when everything so far has been processed. More keys may follow. */
   drain(): Promise<void>;
 }
@@ -42,5 +44,6 @@ export const DISCARDING_SINK: KeySink = {
   content: () => undefined,
   end: () => undefined,
   abort: () => undefined,
+  omit: () => undefined,
   drain: () => Promise.resolve(),
 };

@@ -26,6 +26,13 @@ interface ExpectedKey {
   lastFieldExpiryMs: number | undefined;
 }
 
+/** The totals over all consumer groups of a stream. */
+interface GroupTotals {
+  groups: number;
+  consumers: number;
+  pending: number;
+}
+
 const LENGTH_COMMANDS: Readonly<Record<CollectionType, string>> = {
   list: 'LLEN',
   set: 'SCARD',
@@ -54,6 +61,7 @@ export class KeyVerifier implements KeySink {
   #expected: ExpectedKey | undefined;
   #group: CommandArgument = '';
   #consumer: CommandArgument = '';
+  #groupTotals: GroupTotals = { groups: 0, consumers: 0, pending: 0 };
   #chargedBytes = 0;
   #unchargedItems = 0;
 
@@ -92,6 +100,7 @@ export class KeyVerifier implements KeySink {
     this.#firstFieldExpiryMs = Number.POSITIVE_INFINITY;
     this.#chargedBytes = 0;
     this.#expected = undefined;
+    this.#groupTotals = { groups: 0, consumers: 0, pending: 0 };
   }
 
   content(key: ImportKey, event: ContentEvent): OptionalPromise {
@@ -103,8 +112,10 @@ export class KeyVerifier implements KeySink {
     else if (event.kind === 'fields') this.#fields(key, event.fields, this.#expected);
     else if (event.kind === 'entries') this.#entries(key, event.entries);
     else if (event.kind === 'pending') for (const entry of event.entries) this.#pending(key, entry);
-    else if (event.kind === 'consumer') this.#consumer = event.name;
-    else if (event.kind === 'scores') {
+    else if (event.kind === 'consumer') {
+      this.#consumer = event.name;
+      this.#groupTotals.consumers += 1;
+    } else if (event.kind === 'scores') {
       const { members } = event;
       this.#length += members.length;
       this.#probe(key, 'a member or its score', ['ZMSCORE', name, ...members.map(({ member }) => member)], (reply) =>
@@ -116,6 +127,7 @@ export class KeyVerifier implements KeySink {
       );
     } else {
       this.#group = event.name;
+      this.#groupTotals.groups += 1;
       const isThisGroup = (group: Reply): boolean =>
         isEqual(propertyOf(group, 'name'), event.name) &&
         isEqual(propertyOf(group, 'last-delivered-id'), entryIdText(event.lastDeliveredId));
@@ -130,11 +142,16 @@ export class KeyVerifier implements KeySink {
       const matches = (reply: Reply): boolean => reply === length || (Number(reply) < length && hasPassed(expiryMs));
       this.#probe(key, 'the number of elements', [LENGTH_COMMANDS[key.type], key.name], matches);
     }
+    if (key.type === 'stream') this.#expectNoOtherGroups(key, this.#groupTotals);
     return this.#pipeline.pace();
   }
 
   abort(): OptionalPromise {
     return this.#pipeline.pace();
+  }
+
+  omit(): OptionalPromise {
+    return undefined;
   }
 
   drain(): Promise<void> {
@@ -195,9 +212,28 @@ export class KeyVerifier implements KeySink {
   }
 
   #pending(key: ImportKey, { id, deliveries }: PendingEntry): void {
+    this.#groupTotals.pending += 1;
     const words = ['XPENDING', key.name, this.#group, entryIdText(id), entryIdText(id), '1', this.#consumer];
     const matches = (reply: Reply): boolean => Number(itemsOf(itemsOf(reply)[0])[3]) === Number(deliveries);
     this.#probe(key, 'a pending entry', words, matches);
+  }
+
+  /** The target may have fewer consumers, because Redis does not replicate every consumer that has read nothing. */
+  #expectNoOtherGroups(key: ImportKey, totals: GroupTotals): void {
+    const matches = (reply: Reply): boolean => {
+      const groups = itemsOf(reply);
+      const sumOf = (name: string): number =>
+        groups.reduce<number>((sum, group) => sum + Number(propertyOf(group, name)), 0);
+      return (
+        groups.length <= totals.groups && sumOf('consumers') <= totals.consumers && sumOf('pending') <= totals.pending
+      );
+    };
+    this.#probe(
+      key,
+      'the target has more groups, consumers or pending entries',
+      ['XINFO', 'GROUPS', key.name],
+      matches,
+    );
   }
 
   #probe(

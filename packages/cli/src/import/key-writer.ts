@@ -50,7 +50,7 @@ export class KeyWriter implements KeySink {
   readonly #rejected: ImportKey[] = [];
   readonly #withLostPending = new WeakSet<ImportKey>();
 
-  /** `replaces` allows overwriting the target's function libraries. */
+  /** With `replaces`, the target may have keys of its own, and its function libraries may be overwritten. */
   constructor(target: ImportTarget, tally: ImportTally, databases: TargetDatabases, replaces: boolean) {
     this.#target = target;
     this.#tally = tally;
@@ -119,6 +119,12 @@ export class KeyWriter implements KeySink {
       commands.command('DEL', key.name);
       this.#closePart(commands);
     }
+    return this.#betweenKeys();
+  }
+
+  /** The source may have had the key before. That one is deleted, unless it could be the target's own. */
+  omit({ db, name }: ImportKey): OptionalPromise {
+    if (!this.#replaces) this.delete(db, name);
     return this.#betweenKeys();
   }
 

@@ -8,8 +8,10 @@ import { DatabaseMap } from '../../src/import/database-map.ts';
 import { KeyFilter } from '../../src/import/key-filter.ts';
 import { DISCARDING_SINK, type KeySink } from '../../src/import/key-sink.ts';
 import { KeyVerifier } from '../../src/import/key-verifier.ts';
+import { KeyWriter } from '../../src/import/key-writer.ts';
 import { SourceLost } from '../../src/import/source/server-connection.ts';
 import { ImportTally } from '../../src/import/tally.ts';
+import { TargetDatabases } from '../../src/import/target/target-databases.ts';
 import { ImportTarget } from '../../src/import/target/target.ts';
 
 const KEY: RdbKey = { db: 0, name: Buffer.from('key'), expiresAtMs: undefined };
@@ -90,5 +92,57 @@ test('verification accepts a missing hash only if its last field expires meanwhi
   for (const expiresAtMs of [60_000, undefined]) {
     const [problems] = await verifyAgainstEmpty(context, hashWithFieldExpiry(expiresAtMs));
     assert.deepEqual(problems, ['db 0, key "key": differs: the target lacks the key']);
+  }
+});
+
+test('verification reports groups, consumers and pending entries that only the target has', async (context) => {
+  const id = { ms: 1n, sequence: 0n };
+  const events: RdbEvent[] = [
+    { kind: 'begin', key: KEY, type: 'stream' },
+    { kind: 'group', name: BYTES, lastDeliveredId: id, entriesRead: undefined },
+    { kind: 'consumer', name: BYTES, seenAtMs: 0 },
+    { kind: 'pending', entries: [{ id, deliveredAtMs: 0, deliveries: 1n }] },
+    END,
+  ];
+  const group = (name: string, consumers: number, pending: number): Reply =>
+    Object.entries({ name, consumers, pending, 'last-delivered-id': '1-0' })
+      .flat()
+      .map((item) => (typeof item === 'string' ? Buffer.from(item) : item));
+  const problemsWith = async (...groups: Reply[]): Promise<string> => {
+    const replies: Record<string, Reply> = { PEXPIRETIME: -1, XLEN: 0, XINFO: groups, XPENDING: [[null, null, 0, 1]] };
+    const problems: string[] = [];
+    const tally = new ImportTally((line) => problems.push(line));
+    const target = fakeTarget(context, ([name = '']) => replies[name] ?? null);
+    await filterInto(new KeyVerifier(target, tally), tally).run(sourceOf([...events, ...events]));
+    return problems.join();
+  };
+  assert.equal(await problemsWith(group('x', 1, 1)), '');
+  for (const groups of [[group('x', 1, 1), group('y', 0, 0)], [group('x', 2, 1)], [group('x', 1, 2)]]) {
+    assert.match(await problemsWith(...groups), /the target has more groups, consumers or pending entries/);
+  }
+});
+
+test('an expired or empty key deletes an earlier one, unless the target may have keys of its own', async (context) => {
+  const expired = { ...KEY, expiresAtMs: 1 };
+  const duplicates: RdbEvent[][] = [
+    [{ kind: 'string', key: expired, value: BYTES }],
+    [{ kind: 'begin', key: expired, type: 'list' }, { kind: 'elements', elements: [BYTES] }, END],
+    [{ kind: 'begin', key: KEY, type: 'list' }, END],
+    hashWithFieldExpiry(1),
+  ];
+  for (const replaces of [false, true]) {
+    for (const duplicate of duplicates) {
+      const sent: string[] = [];
+      const target = fakeTarget(context, (words) => sent.push(words.join(' ')));
+      const writer = new KeyWriter(
+        target,
+        new ImportTally(assert.fail),
+        new TargetDatabases(target, undefined),
+        replaces,
+      );
+      await filterInto(writer).run(sourceOf([{ kind: 'string', key: KEY, value: BYTES }, ...duplicate]));
+      const applied = sent.join().replace(/,MULTI,.*,DISCARD/, '');
+      assert.equal(applied, replaces ? 'SET key x' : 'SET key x,DEL key');
+    }
   }
 });
