@@ -161,7 +161,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
       ['060001000100', /page is out of order/],
       ['07000901006b', /^TRYAGAIN/],
       ['07000001006b00000001016c76', /does not belong/],
-      ['01000001016c09', /^DAMAGED/],
+      ['01000001016c09', /^ERR invalid backup entries: the collection is damaged/],
     ] as const;
     for (const [hex, error] of cases) {
       const reply = await client.command(

@@ -7,7 +7,7 @@ import {
   hasOverflowPage,
   MAX_KEY_PREFIX_BYTES,
   storedKey,
-  storedKeyBytes,
+  STUB_TAIL_BYTES,
   valueOf,
 } from './entry.ts';
 import { ROOT_PAGE_NUMBER, Node, keyPrefixOf } from './node.ts';
@@ -28,33 +28,48 @@ export function verifyAndListPages(top: Node): Generator<number> {
   return visit(top, { previousKey: undefined, separator: undefined });
 }
 
+/** Verifies the layout of one node, without reading other pages. Throws a `DamagedCollectionError`. */
+export function verifyNode(node: Node): void {
+  expect(node, node.slotAt(node.slotCount) <= node.end, 'is truncated');
+  expect(node, node.slotCount > 0 || (node.page === ROOT_PAGE_NUMBER && node.level === 0), 'is empty');
+  let at = node.slotAt(node.slotCount);
+  for (let index = 0; index < node.slotCount; index += 1) {
+    const end = at + node.bodyBytes(index);
+    expect(node, end <= node.end, 'has the wrong length');
+    const stored = node.level > 0 ? node.span(at, end) : storedKey(node, index, at);
+    const isStub = node.level === 0 && hasOverflowPage(node, index);
+    expect(node, isStub ? stored.end + STUB_TAIL_BYTES === end : stored.end <= end, 'has an invalid entry');
+    expect(node, node.words.getUint32(node.slotAt(index)) === keyPrefixOf(stored), 'has a wrong prefix');
+    at = end;
+  }
+  expect(node, at === node.end, 'has the wrong length');
+}
+
+/** Like `verifyNode`, for a node whose number of entries is known from its parent or from the head. */
+export function verifyCountedNode(node: Node): void {
+  verifyNode(node);
+  expect(node, node.countOf(0, node.slotCount) === node.count, 'has the wrong number of entries');
+}
+
 function* visit(node: Node, walk: Walk): Generator<number> {
-  const expect = (condition: boolean, fault: string): void => {
-    if (!condition)
-      throw new DamagedCollectionError(`${node.page === ROOT_PAGE_NUMBER ? 'a root' : `page ${node.page}`} ${fault}`);
-  };
-  expect(node.slotAt(node.slotCount) <= node.end, 'is truncated');
-  let bodyAt = node.slotAt(node.slotCount);
-  for (let index = 0; index < node.slotCount; index += 1) bodyAt += node.bodyBytes(index);
-  expect(bodyAt === node.end, 'has the wrong length');
-  expect(node.countOf(0, node.slotCount) === node.count, 'has the wrong number of entries');
-  expect(node.slotCount > 0 || (node.page === ROOT_PAGE_NUMBER && node.level === 0), 'is empty');
+  verifyCountedNode(node);
   if (node.page !== ROOT_PAGE_NUMBER) yield node.page;
   for (let index = 0; index < node.slotCount; index += 1) {
-    const at = node.bodyAt(index);
-    expect(node.level > 0 || storedKeyBytes(node, index) <= node.bodyBytes(index), 'has an invalid entry');
-    const stored = node.level > 0 ? node.separatorAt(index) : storedKey(node, index, at);
-    expect(node.words.getUint32(node.slotAt(index)) === keyPrefixOf(stored), 'has a wrong prefix');
     if (node.level > 0) {
-      if (index > 0) walk.separator = stored;
+      if (index > 0) walk.separator = node.separatorAt(index);
       yield* visit(new Node(node.root).openChild(node, index), walk);
       continue;
     }
-    expect(node.page === ROOT_PAGE_NUMBER || isNextKey(keyOf(node, index, at), walk), 'has a key out of order');
+    const at = node.bodyAt(index);
+    expect(node, node.page === ROOT_PAGE_NUMBER || isNextKey(keyOf(node, index, at), walk), 'has a key out of order');
     if (!hasOverflowPage(node, index)) continue;
     valueOf(node, index, at);
     yield overflowPageOf(node, index, at);
   }
+}
+
+function expect({ page }: Node, condition: boolean, fault: string): void {
+  if (!condition) throw new DamagedCollectionError(`${page === ROOT_PAGE_NUMBER ? 'a root' : `page ${page}`} ${fault}`);
 }
 
 function isNextKey(key: Span, walk: Walk): boolean {

@@ -14,7 +14,7 @@ import { ROOT_PAGE_NUMBER, LEAF_SLOT_BYTES, type Node, keyPrefixOf } from './nod
 
 /** The longest key that a stub holds, and the longest separator. */
 export const MAX_KEY_PREFIX_BYTES = 128;
-const STUB_TAIL_BYTES = 10;
+export const STUB_TAIL_BYTES = 10;
 const OVERFLOWS = 0x8000;
 
 /** An entry in the form in which it is about to be written to a leaf. */

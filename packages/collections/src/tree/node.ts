@@ -102,6 +102,14 @@ export class Node {
     return this;
   }
 
+  /** Opens the contents of a page whose parent is unknown. They must not be edited, and `count` is not set. */
+  openContent(page: number, content: ByteRange): this {
+    if (content.length < NODE_HEADER_BYTES) throw new DamagedCollectionError(`page ${page} is not a node`);
+    this.page = page;
+    this.#load(content, content.start, content.end);
+    return this;
+  }
+
   /** Makes the edits so far visible. */
   reload(): void {
     if (this.page === ROOT_PAGE_NUMBER) this.openRoot();

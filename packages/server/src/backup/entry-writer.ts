@@ -5,11 +5,15 @@
  *    clocks or node ids is stored, so nothing can clash with earlier or later writes.
  * 2. A collection becomes visible with its head, which follows all its pages. If a command ends before the head, its
  *    result is a token, and the next command begins with the same `OWNER_ENTRY` entry and that token as its number.
+ * 3. The layout of every head and page is verified before it is stored.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { type CollectionType, HASH, PAGE, STRING } from '@torc/base/record/value-type';
+import type { Collection } from '@torc/collections/collection';
+import { verifyHead, verifyPage } from '@torc/collections/layout-check';
+import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
 import { emptyHead, readCollectionIdStamp, headWithCollectionId } from '@torc/collections/pages/head';
 import { type CollectionIdentity, OWNER_PAGE_NUMBER, type PageStore } from '@torc/collections/pages/page-store';
 import type { Call } from '@torc/commands/call';
@@ -21,6 +25,7 @@ import type { PartialCollections } from './partial-collections.ts';
 
 /** The token of a collection that is skipped because its key exists. Other tokens are timestamps. */
 const SKIPPED = 1;
+const MAX_PAGE_NUMBER = 2 ** 48 - 1;
 
 /** A shape for opening a key's page store. It is never edited, so it leaves no head. */
 const ANY_SHAPE = { type: HASH, emptyHead: emptyHead(1, 0) } as const;
@@ -28,6 +33,8 @@ const ANY_SHAPE = { type: HASH, emptyHead: emptyHead(1, 0) } as const;
 /** The collection whose pages are arriving. */
 interface PagedCollection {
   readonly owner: BackupEntry;
+  /** An empty collection of the same key. */
+  readonly placeholder: Collection;
   readonly store: PageStore;
   /** Undefined if the collection is skipped. */
   readonly identity: CollectionIdentity | undefined;
@@ -46,9 +53,13 @@ export class EntryWriter {
     this.#keepsExisting = keepsExisting;
   }
 
-  /** Returns the token of an unfinished collection, or 0. Throws a `CodecError` for entries in an invalid order. */
+  /**
+   * Returns the token of an unfinished collection, or 0. Throws a `CodecError` for entries that are malformed or in an
+   * invalid order.
+   */
   write(entries: readonly BackupEntry[]): number {
     for (const entry of entries) {
+      this.#call.keyspace.requireSizes(entry.key.length, 0);
       if (entry.kind === OWNER_ENTRY) this.#beginPages(entry);
       else if (entry.kind === PAGE) this.#writePage(entry);
       else this.#writeKey(entry);
@@ -65,11 +76,12 @@ export class EntryWriter {
     const { db, key, number: token } = owner;
     if (this.#paged !== undefined) throw new CodecError('a collection has no head');
     node.collectionGate.require();
-    const { store } = keyspace.newCollection(db, key, 0, key.length, ANY_SHAPE).head;
+    const placeholder = keyspace.newCollection(db, key, 0, key.length, ANY_SHAPE);
+    const { store } = placeholder.head;
     let identity: CollectionIdentity | undefined;
     if (token === 0) identity = this.#keepsExistingKey(owner) ? undefined : store.identify();
     else if (token !== SKIPPED) identity = this.#resumeBuild(owner, store);
-    this.#paged = { owner, store, identity, lastPage: OWNER_PAGE_NUMBER };
+    this.#paged = { owner, placeholder, store, identity, lastPage: OWNER_PAGE_NUMBER };
   }
 
   #resumeBuild({ db, key, number: token }: BackupEntry, store: PageStore): CollectionIdentity {
@@ -84,8 +96,10 @@ export class EntryWriter {
   #writePage({ number, value }: BackupEntry): void {
     const paged = this.#paged;
     if (paged === undefined || number <= paged.lastPage) throw new CodecError('a page is out of order');
+    if (number > MAX_PAGE_NUMBER) throw new CodecError('a page has an invalid number');
     paged.lastPage = number;
     if (paged.identity === undefined) return;
+    requireWellFormed(() => verifyPage(paged.placeholder, number, ByteRange.of(value)));
     const { bytes, start } = paged.store.create(paged.identity, number, value.length);
     bytes.set(value, start);
   }
@@ -95,6 +109,7 @@ export class EntryWriter {
     const paged = this.#paged;
     this.#paged = undefined;
     const isString = kind === STRING || kind === SIBLINGS_ENTRY;
+    if (!isString) requireWellFormed(() => this.#verifyHead(entry));
     const hasPages = !isString && readCollectionIdStamp(value, 0) !== 0;
     if (hasPages !== (paged?.owner.db === db && Buffer.compare(paged.owner.key, key) === 0) || (paged && !hasPages)) {
       throw new CodecError('a head does not belong to the pages before it');
@@ -109,6 +124,11 @@ export class EntryWriter {
     // An edit that changes nothing makes the new collection the key's value.
     collection.head.splice(0, 0, 0);
     if (identity !== undefined && collection.hasDetached) paged?.store.detached?.(identity);
+  }
+
+  #verifyHead({ kind, db, key, value }: BackupEntry): void {
+    const shape = { type: kind as CollectionType, emptyHead: ByteRange.of(value) };
+    verifyHead(this.#call.keyspace.newCollection(db, key, 0, key.length, shape), shape.type);
   }
 
   /** The first version replaces the key's value. The others have seen nothing, so they become its siblings. */
@@ -126,5 +146,14 @@ export class EntryWriter {
     const exists = keyspace.read(db, key, 0, key.length, view);
     holdReplyForRead(this.#call);
     return exists;
+  }
+}
+
+/** The damage is in the request, so it must not be reported as damage to this node's files. */
+function requireWellFormed(verify: () => void): void {
+  try {
+    verify();
+  } catch (error) {
+    throw error instanceof DamagedCollectionError ? new CodecError(error.message) : error;
   }
 }

@@ -15,6 +15,14 @@ export const OWNER_ENTRY = 7;
 /** A string with several concurrent versions. */
 export const SIBLINGS_ENTRY = 8;
 
+/**
+ * A node restores a batch in one turn. These limits, which `docs/reference/limits.md` publishes, are well above the
+ * batches of `torc backup restore`. The last entry of a batch does not count towards its bytes.
+ */
+const MAX_BATCH_ENTRIES = 2048;
+const MAX_BATCH_BYTES = 1024 * 1024;
+const MAX_ENTRY_SIBLINGS = 1024;
+
 export interface BackupEntry {
   readonly kind: number;
   readonly db: number;
@@ -70,10 +78,14 @@ export function readEntry(reader: ByteReader): BackupEntry {
   return { kind, db, number, key: reader.raw(keyBytes), value: reader.raw(valueBytes) };
 }
 
+/** Reads the batch of a restore command. Throws a `CodecError`. */
 export function readEntries(bytes: Uint8Array): BackupEntry[] {
-  const reader = new ByteReader('backup entries', bytes);
+  const reader: ByteReader = new ByteReader('backup entries', bytes);
   const entries: BackupEntry[] = [];
-  while (!reader.isDone) entries.push(readEntry(reader));
+  while (!reader.isDone) {
+    reader.require(entries.length < MAX_BATCH_ENTRIES && reader.at < MAX_BATCH_BYTES, 'the batch is too large');
+    entries.push(readEntry(reader));
+  }
   return entries;
 }
 
@@ -89,8 +101,11 @@ export function encodeSiblings(versions: readonly SiblingValue[]): Uint8Array {
 }
 
 export function readSiblings(value: Uint8Array): SiblingValue[] {
-  const reader = new ByteReader('the siblings of a backup entry', value);
+  const reader: ByteReader = new ByteReader('the siblings of a backup entry', value);
   const versions: SiblingValue[] = [];
-  while (!reader.isDone) versions.push({ expiresAtMs: reader.varint(), value: reader.raw(reader.varint()) });
+  while (!reader.isDone) {
+    reader.require(versions.length < MAX_ENTRY_SIBLINGS, 'too many siblings');
+    versions.push({ expiresAtMs: reader.varint(), value: reader.raw(reader.varint()) });
+  }
   return versions;
 }

@@ -44,7 +44,7 @@ export class OpenSnapshots {
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
   open(id: string, share: BackupPartition): void {
     if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN} the node is stopping`);
-    if (this.#open.size >= MAX_SNAPSHOTS) throw new CommandAborted(`${TRY_AGAIN} too many backups are running`);
+    if (this.#open.size >= MAX_SNAPSHOTS) this.#closeOldestUnread();
     const snapshot = new OpenSnapshot(this.#node, share, this.#pool);
     this.#open.set(id, snapshot);
     this.#restartIdleTimer(id, snapshot);
@@ -80,6 +80,13 @@ export class OpenSnapshots {
     for (const id of this.#open.keys()) this.close(id);
   }
 
+  /** If the reply to OPEN fails, as it does without a majority, no client learns the id by which to free a snapshot. */
+  #closeOldestUnread(): void {
+    const [id] = [...this.#open].find(([, snapshot]) => snapshot.isUnread) ?? [];
+    if (id === undefined) throw new CommandAborted(`${TRY_AGAIN} too many backups are running`);
+    this.close(id);
+  }
+
   #restartIdleTimer(id: string, snapshot: OpenSnapshot): void {
     snapshot.timer?.cancel();
     snapshot.timer = this.#clock.setTimer(BACKUP_IDLE_TIMEOUT_MS, () => this.close(id));
@@ -102,6 +109,10 @@ class OpenSnapshot {
     this.#node = node;
     this.#snapshot = node.engine.snapshots.take();
     this.#batches = new BatchReader(node, this.#snapshot, pool).batches(share);
+  }
+
+  get isUnread(): boolean {
+    return this.#current === undefined;
   }
 
   batch(number: number): Promise<Batch> | undefined {

@@ -1,0 +1,56 @@
+/**
+ * Verifies a head or a page that comes from outside, before it is stored. Commands trust the lengths within a node, so
+ * a wrong one would expose or overwrite neighbouring memory. Each record is checked by itself: the links between pages
+ * are checked when they are followed, and the meaning of keys and values is not checked.
+ *
+ * Both functions throw a `DamagedCollectionError`.
+ */
+import type { ByteRange } from '@torc/base/byte-range';
+import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '@torc/base/record/value-type';
+import type { Collection } from './collection.ts';
+import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
+import { OVERFLOW_PAGE_KIND } from './pages/page-store.ts';
+import type { CollectionShape } from './shape.ts';
+import { verifyCountedNode, verifyNode } from './tree/check.ts';
+import { Node, NODE_HEADER_BYTES } from './tree/node.ts';
+import { HASH_SHAPE } from './types/hash.ts';
+import { LIST_SHAPE } from './types/list.ts';
+import { SET_SHAPE } from './types/set.ts';
+import { SORTED_SET_SHAPE } from './types/sorted-set.ts';
+import { STREAM_SHAPE } from './types/stream.ts';
+
+const SHAPES: Readonly<Record<CollectionType, CollectionShape>> = {
+  [HASH]: HASH_SHAPE,
+  [LIST]: LIST_SHAPE,
+  [SET]: SET_SHAPE,
+  [SORTED_SET]: SORTED_SET_SHAPE,
+  [STREAM]: STREAM_SHAPE,
+};
+
+/** The offset of the number of trees in a head. The length of the fields follows it. */
+const TREE_COUNT_AT = 2;
+
+export function verifyHead(collection: Collection, type: CollectionType): void {
+  const { head } = collection;
+  const { words, start, length } = head.content();
+  if (words.getUint16(start + TREE_COUNT_AT) !== SHAPES[type].emptyHead.words.getUint16(TREE_COUNT_AT)) {
+    throw new DamagedCollectionError('the head belongs to another type');
+  }
+  if (head.identity === undefined ? head.isHashed : head.identity.stamp === 0) {
+    throw new DamagedCollectionError('the head has no id');
+  }
+  let endAt = 0;
+  for (let index = 0; index < head.treeCount; index += 1) {
+    const { root } = collection.tree(index);
+    if (root.sizeBytes < NODE_HEADER_BYTES) throw new DamagedCollectionError('a root is truncated');
+    verifyCountedNode(new Node(root).openRoot());
+    endAt = root.nodeAt + root.sizeBytes;
+  }
+  if (endAt !== length) throw new DamagedCollectionError('the head has the wrong length');
+}
+
+/** `content` is any page other than the owner page. The collection does not have to refer to it yet. */
+export function verifyPage(collection: Collection, number: number, content: ByteRange): void {
+  if (content.length > 0 && content.bytes[content.start] === OVERFLOW_PAGE_KIND) return;
+  verifyNode(new Node(collection.tree(0).root).openContent(number, content));
+}
