@@ -5,7 +5,7 @@ import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { logNumbers } from '@torc/storage/commit-log/names';
 import { NodeWorld, TEST_NODE_OPTIONS } from './support/node-world.ts';
 
-test('a conversion to a ring that is prepared but never started does not prevent log truncation', async () => {
+test('old commit log segments are still deleted after prepareRing() if replication is never started', async () => {
   const world = new NodeWorld();
   const node = await world.open();
   const topology = topologyOf({

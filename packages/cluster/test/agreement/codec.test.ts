@@ -36,7 +36,7 @@ test('the vote and topology fixtures decode to the examples, which encode to the
   assert.deepEqual(encodeTopology(EXAMPLE_TOPOLOGY), fixture('topology-2'));
 });
 
-test('a topology decided by voters is encoded as version 2, which older releases reject', () => {
+test('a topology that is changed by majority vote is encoded with version byte 2', () => {
   assert.equal(encodeTopology(EXAMPLE_TOPOLOGY)[8], 2);
 });
 
@@ -77,7 +77,7 @@ test('requests and replies survive a round trip, and are rejected if truncated o
   }
 });
 
-test('a request is rejected if its term or proposed topology does not follow its base topology', () => {
+test("decoding rejects a request whose term or proposed topology does not match its base topology's epoch", () => {
   assert.throws(
     () => decodeRequest(encodeRequest({ type: 'claim', base: SUCCESSOR_TOPOLOGY, term })),
     /does not match the epoch/,

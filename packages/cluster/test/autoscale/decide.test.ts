@@ -151,7 +151,7 @@ test('a noisy but steady load never causes both growth and shrinking, even with 
   }
 });
 
-test('a full disk adds a node only if the unsharded databases would then fit below the threshold', () => {
+test('high disk usage adds a node, unless an unsharded database alone exceeds the disk threshold', () => {
   const decisionFor = (
     seen: Partial<Observation>,
     disk: number,

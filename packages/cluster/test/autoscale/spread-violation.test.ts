@@ -28,7 +28,7 @@ function ringOf(racks: string): Topology {
   return ring;
 }
 
-test("removing a rack's last member is a spread violation, unless replicas already share racks", () => {
+test("removing a rack's last node is flagged if it newly forces two replicas of a partition into one rack", () => {
   assert.equal(
     spreadViolationOnRemoval(ringOf('aabc'), 'n3'),
     'class main: 3 replicas of a partition are in only 2 racks',

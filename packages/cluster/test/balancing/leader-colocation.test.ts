@@ -25,14 +25,14 @@ function colocationNodeAfter(...phases: readonly (readonly [seconds: number, loa
   return gathering.colocationNode;
 }
 
-test('leaders move to a peer that forwards nearly all commands for three seconds', () => {
+test('partition leaders move to the node that has received nearly all client commands for three seconds', () => {
   assert.equal(colocationNodeAfter([3, [50, 0, 2000, 50]]), 2);
   assert.equal(colocationNodeAfter([2, [0, 0, 2000]], [2, [0, 0, 0, 2000]]), undefined, 'bursts');
   assert.equal(colocationNodeAfter([9, [0, 0, 190]]), undefined, 'little load');
   assert.equal(colocationNodeAfter([9, [9000, 6000, 3000, 3000]]), undefined, 'clients at all nodes');
 });
 
-test('leaders stay on a node that had to forward commands until its clients idle or others appear', () => {
+test("leaders that moved to the clients' node stay until those clients idle or other nodes get clients", () => {
   const gathered = [3, [3000, 2000]] as const;
   assert.equal(colocationNodeAfter(gathered, [60, [200, 0]], [9, [0, 0, 5]]), 1);
   assert.equal(colocationNodeAfter(gathered, [10, [0, 0]]), undefined, 'they have gone');

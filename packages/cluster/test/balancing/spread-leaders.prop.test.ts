@@ -27,7 +27,7 @@ function heated(heats: readonly number[], nodes: readonly number[] = THREE): Par
 
 const ALL_AT_ONE = [3000, 0, 0, 3000, 0, 0, 3000];
 
-test('three hot partitions on one node get different leaders until the load is even or low', () => {
+test('the leaders of three hot partitions on one node are spread out, and return when load is even or low', () => {
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_LEADER_OVERRIDES);
   assert.deepEqual([...nodeLoadsOf(THREE, heated(ALL_AT_ONE), steering).values()], [3000, 3000, 3000]);
   assert.equal(spreadLeaders(THREE, heated([3000, 4500, 4500, 3000, 4500, 4500, 3000]), steering).size, 0);
@@ -35,19 +35,19 @@ test('three hot partitions on one node get different leaders until the load is e
   assert.equal(spreadLeaders([], [], steering).size, 0);
 });
 
-test('a moderate load starts no leader moves, but keeps the existing ones', () => {
+test('a moderate load moves no leaders, but leaders that were moved under high load stay where they are', () => {
   const warm = heated(ALL_AT_ONE.map((heat) => heat / 12));
   assert.equal(spreadLeaders(THREE, warm, NO_LEADER_OVERRIDES).size, 0);
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_LEADER_OVERRIDES);
   assert.deepEqual(spreadLeaders(THREE, warm, steering), steering);
 });
 
-test('a partition too hot for any node keeps its leader, whose other partitions move away', () => {
+test("a partition too hot for any node keeps its leader, and that node's other partitions get new leaders", () => {
   const steering = spreadLeaders(THREE, heated([20_000, 1000, 1000, 1000, 1000, 1000, 1000]), NO_LEADER_OVERRIDES);
   assert.deepEqual(new Set(steering.keys()), new Set([3, 6]));
 });
 
-test('leader overrides that name a node are dropped once it is no longer a candidate', () => {
+test('a leader that was moved for load balancing is unassigned once its node is no longer eligible to lead', () => {
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_LEADER_OVERRIDES);
   const without = heated(ALL_AT_ONE).map((one) => ({ ...one, candidates: one.candidates.filter((node) => node < 3) }));
   assert.deepEqual([...spreadLeaders([1, 2], without, steering).values()], [2]);

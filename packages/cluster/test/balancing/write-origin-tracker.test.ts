@@ -26,7 +26,7 @@ test('leaders move to a data centre that sends nearly all writes for five second
   assert.equal(dcAfter([5, 0, 50], [1, 0, 0]), undefined, 'it has stopped');
 });
 
-test('leaders stay in the local data centre until it is idle for a minute or another also writes', () => {
+test('leaders stay in the only writing data centre until it is idle for a minute or another one writes', () => {
   assert.equal(dcAfter([1, 4, 1], [59, 0, 0]), 'own');
   assert.equal(dcAfter([1, 4, 1], [60, 0, 0]), undefined);
   assert.equal(dcAfter([9, 50, 0], [1, 50, 30]), undefined);

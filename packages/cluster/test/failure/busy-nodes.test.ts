@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { BusyNodes, busyMsFor, MAX_BUSY_MS, MIN_BUSY_BYTES } from '../../src/failure/busy-nodes.ts';
 import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
-test('the announced busy time grows with the size of the work, up to a maximum', () => {
+test('the duration that a node announces itself busy for grows with the bytes to process, up to a maximum', () => {
   const sizes = [MIN_BUSY_BYTES - 1, MIN_BUSY_BYTES, 2 * 1024 * 1024, Number.POSITIVE_INFINITY];
   assert.deepEqual(sizes.map(busyMsFor), [0, 512, 2048, MAX_BUSY_MS]);
 });
 
-test('a busy notice expires after MAX_BUSY_MS, even if it asks for longer', () => {
+test('a notice that a peer is busy expires after the maximum duration, even if it asks for longer', () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 0xffffffff, 1000);
   assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_MS - 1), true);
@@ -34,7 +34,7 @@ test("a restarted node's busy notices are accepted although their sequence numbe
   assert.equal(busy.untilMs(2), 1700);
 });
 
-test('the silence of a busy peer counts from the end of its notice, but a refused connection counts at once', () => {
+test('a peer that announced it is busy gets extra time to reply, but is down at once if it refuses to connect', () => {
   const detector = new SilenceDetector();
   for (const peer of [2, 3]) {
     detector.recordMessage(peer, 0);

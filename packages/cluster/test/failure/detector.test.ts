@@ -50,7 +50,7 @@ test('a pause of the local process does not count as silence of its peers', () =
   );
 });
 
-test('an idle peer stays up until a request to it has timed out', () => {
+test('a silent peer is not marked down until a request to it has timed out', () => {
   const detector = new SilenceDetector();
   detector.recordMessage(2, 0);
   assert.equal(detector.isDown(2, 60_000), false);

@@ -27,7 +27,7 @@ test('when regular heartbeats stop, a member is probed at 1 s, suspected at 1.5 
   assert.deepEqual(steps(PUNCTUAL, 1, true), { calm: 0, probe: 1000, accuse: 1500, convict: 4000 });
 });
 
-test('a suspicion that no second node confirms allows four times as long for a refutation', () => {
+test('a member suspected by only one node gets four times as long before it is declared down', () => {
   assert.equal(steps(PUNCTUAL, 1, false).convict, 11_500);
 });
 
@@ -40,7 +40,7 @@ test('a timeout multiplier above 1 delays every stage of failure detection', () 
   assert.deepEqual(steps(PUNCTUAL, 2, true), { calm: 0, probe: 1750, accuse: 2750, convict: 7750 });
 });
 
-test('a local pause counts as two gossip rounds, and raises the timeout multiplier temporarily', () => {
+test('a long pause of this node advances its failure detection clock by two rounds, and relaxes timeouts', () => {
   const health = new LocalHealth(0, 250);
   health.tick(250);
   assert.deepEqual([health.awakeMs(250), health.timeoutMultiplier], [250, 1]);

@@ -53,7 +53,7 @@ test('every gossip message survives an encoding round trip', () => {
   );
 });
 
-test('a truncated message throws CodecError, and a corrupted one throws it or can be re-encoded', () => {
+test('decoding a truncated or corrupted gossip message throws no error other than CodecError', () => {
   const property = fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
     const bytes = encodeGossip(sent);
     assert.throws(() => decodeGossip(bytes.subarray(0, at % bytes.length)), CodecError);

@@ -74,7 +74,7 @@ test('a tree comparison finds exactly the leaves and hash ranges that contain di
   );
 });
 
-test('comparing equal trees takes one round trip, and four if one key differs', () => {
+test('comparing two trees takes one round trip if they are equal, and four if one key differs', () => {
   const [own, other] = [new MerkleTree(8), new MerkleTree(8)];
   for (let n = 0; n < 20_000; n += 1) for (const tree of [own, other]) tree.add(0, n * 811, digest(`${n}`, 1));
   assert.deepEqual(descend(own, other), { leaves: [], questions: 1 });
@@ -96,7 +96,7 @@ test('a tree comparison terminates even if the other replica keeps sending the s
   assert.deepEqual(descent.nodesToExpand, []);
 });
 
-test('keyDifferences lists each differing key and the side that lacks it, up to a truncation', () => {
+test('keyDifferences lists each differing key and the side that lacks it, and stops where a list is cut off', () => {
   const list = (text: string, isCut = false): KeyDigests => ({
     digests: text.split(' ').map((one) => ({ key: Uint8Array.of(one.charCodeAt(0)), ...digest('', Number(one[1])) })),
     isCut,

@@ -54,18 +54,18 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
   }
 });
 
-test('a rebuilding replica does not count as a survivor of a fence', () => {
+test('fencing off a data centre reports possible data loss if a surviving replica is still rebuilding', () => {
   const ring = changeReplicas(ringOf(2, 2), [{ ...AT, kind: 'rebuilding', actor: 4 }]);
   const { topology, atRisk } = dcChangeOf(ring, FENCE, new Set([3, 4]));
   assert.deepEqual([atRisk, placementOf(topology).replicas.length], [1, 1]);
 });
 
-test('fencing during a replica move reports possible data loss if only half of the replicas survive', () => {
+test('fencing off a data centre during a replica move reports possible data loss if only half survive', () => {
   const ring = changeReplicas(ringOf(2, 3), [{ ...AT, kind: 'drop', from: 5 }]);
   assert.equal(dcChangeOf(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
 });
 
-test('a second fence drops a survivor that failed before the election, and reports possible loss', () => {
+test('repeating a data centre fence reports possible data loss if a survivor failed before the election', () => {
   const { topology } = dcChangeOf(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
   assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5, 6])).changed, 0);
   assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5])).atRisk, 1);

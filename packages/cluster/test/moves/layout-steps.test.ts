@@ -34,7 +34,7 @@ function numbersOf({ classes }: Topology): number[] {
   return classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test('if both layouts have the same replicas, one switch completes and raises all placement numbers', () => {
+test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
   const after = withCompletedSwitch(withSwitchAttempt(before, TO_UNSHARDED));
@@ -43,7 +43,7 @@ test('if both layouts have the same replicas, one switch completes and raises al
   assert.deepEqual([isAboutToShard(after, 0), isAboutToShard(requested(after, 'sharded'), 0)], [false, true]);
 });
 
-test('a layout switch fails if another topology edit followed the start of its attempt', () => {
+test("switching a database's sharding layout fails if the topology was edited after the switch began", () => {
   const attempt = withSwitchAttempt(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
   assert.throws(() => withCompletedSwitch(withNextEpoch(attempt, {})), /directly follows/);
 });
@@ -53,7 +53,7 @@ test('a layout change takes no step while a replica is being rebuilt', () => {
   assert.equal(nextLayoutStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
 });
 
-test('a change to other replicas uses a staging class, which cancelling the change removes', () => {
+test('unsharding a database onto other nodes uses a temporary placement class, which cancelling removes', () => {
   const before = requested(ringOf(5), 'unsharded');
   assert.equal(nextLayoutStep(before)?.kind, 'stage');
   const staging = withStagingClass(before, 0);

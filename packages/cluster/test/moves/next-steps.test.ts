@@ -140,7 +140,7 @@ describe('the steps of a replica move', () => {
     );
   });
 
-  it('takes no step until a leader has served under the current replica set', () => {
+  it('does not start the next step of a move until a leader has served with the current replica set', () => {
     const ring = new Ring(4);
     const away = ring.cast.slice(0, 1);
     for (let step = 0; step < 3; step += 1) {
@@ -163,7 +163,7 @@ describe('the steps of a replica move', () => {
     assert.deepEqual(ring.run({ fresh: [a] }), [`${a} ${b} ${c}`]);
   });
 
-  it('keeps a caught-up spare until all remaining replicas are caught up', () => {
+  it("keeps the replica on a spare node until the recovered member's replica has caught up", () => {
     const ring = new Ring(4);
     const [a, b, c] = ring.cast;
     for (let step = 0; step < 2; step += 1) ring.step({ away: [a] });
@@ -204,7 +204,7 @@ describe('the steps of a replica move', () => {
     assert.notDeepEqual(new Ring(6, 4).run({ away: [1], down: [2] }), []);
   });
 
-  it('picks a spare only in the same rack or data centre, and none if that whole domain is down', () => {
+  it("picks a spare in the failed member's rack or data centre, and none if all of that is down", () => {
     for (const place of ['d/rX', 'dX/r']) {
       const places = [0, 0, 1, 1, 2, 2].map((domain, n) => `${place.replace('X', String(domain))}/h${n}`);
       const ring = new Ring(places, 4);

@@ -125,7 +125,7 @@ test('a single membership change copies exactly as many replicas as its plan pre
   }
 });
 
-test('overlapping, paused and cancelled changes end at the target placement, even across a split', () => {
+test('overlapping, paused and cancelled membership changes all end with replicas at the target placement', () => {
   for (let seed = 0; seed < 60; seed += 1) {
     const random = new SimRandom(seed);
     let topology = startChange(ringOf(1 + random.below(5), 1 + random.below(4)), { kind: 'rebalance' }, ASKER);
@@ -201,7 +201,7 @@ test('a change plan shows the bytes to copy, the balance and the constraints tha
   );
 });
 
-test('a leaving member is removed only if it reported its hints delivered for the current change', () => {
+test('a leaving member is removed only after it reports, for this removal, that its hints are delivered', () => {
   const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
@@ -244,7 +244,7 @@ test('mutated version 3 bytes with a valid checksum are rejected, or re-encode i
   }
 });
 
-test('a rebalance regroups a large ring step by step, and copies only what its plan shows', () => {
+test('rebalancing a large ring groups replicas into copysets, and copies exactly the planned number', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d/r${n % 4}/h${n % 12}`);
   const topology = ringOf(places, 3, [], 6);
   const plan = planChange(topology, { kind: 'rebalance' }, stocksOf(topology));
@@ -259,7 +259,7 @@ test('a rebalance regroups a large ring step by step, and copies only what its p
   assert.deepEqual([again.replicas, again.warnings], [0, []]);
 });
 
-test('removal and evacuation do not regroup replicas, and the plan recommends a rebalance', () => {
+test('removing a node or evacuating a data centre moves only its replicas; removal suggests a rebalance', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d${n < 15 ? n % 3 : 3}/r/h${n}`);
   const topology = ringOf(places, 3, [], 6);
   const share = (3 * 64) / 16;

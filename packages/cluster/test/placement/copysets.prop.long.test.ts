@@ -46,7 +46,7 @@ function nodesOf(topology: Topology): readonly { readonly replicas: number; read
   });
 }
 
-test('regrouped plans are spread, balanced and ordered, and a second rebalance moves nothing', () => {
+test('copyset plans satisfy the failure-domain and balance constraints, and replanning moves nothing', () => {
   let regroupings = 0;
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const random = new SimRandom(seed);
@@ -61,7 +61,7 @@ test('regrouped plans are spread, balanced and ordered, and a second rebalance m
   assert.ok(regroupings > CLUSTERS / 4, `only ${regroupings} rings were regrouped`);
 });
 
-test('with equal weights and three replicas, a node has at most eight partners in any size of ring', () => {
+test('with copysets, equal weights and three replicas, a node shares partitions with at most eight others', () => {
   const shapes = [
     [10, 1, 8],
     [14, 7, 8],
@@ -78,7 +78,7 @@ test('with equal weights and three replicas, a node has at most eight partners i
   }
 });
 
-test("with any weights and failure domains, a node's partners are bounded by its replica count", () => {
+test('with copysets and any weights, the number of nodes that a node shares partitions with is bounded', () => {
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const random = new SimRandom(seed);
     const members = randomMembers(random, 20 + random.below(40));
@@ -93,7 +93,7 @@ test("with any weights and failure domains, a node's partners are bounded by its
   }
 });
 
-test('rings of up to nine nodes are never regrouped', () => {
+test('a ring of up to nine nodes gets the same placement plan with and without copysets', () => {
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const random = new SimRandom(seed);
     const topology = drawRing(random, 1 + random.below(9));
@@ -101,7 +101,7 @@ test('rings of up to nine nodes are never regrouped', () => {
   }
 });
 
-test('after regrouping, a member change moves few replicas, and regrouping again at most a third', () => {
+test("with copysets, a member change moves about one node's replicas, and the next rebalance at most a third", () => {
   for (const change of ['add', 'remove', 'replace'] as const) {
     const topology = applyRandomChange(new SimRandom(1), regrouped(evenRing(30, 1, 9)), change);
     const plan = planReplicas(topology);

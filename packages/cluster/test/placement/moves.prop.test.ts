@@ -24,7 +24,7 @@ import {
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const PLANS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('a change of a small cluster moves at most 10 % or one replica more than the optimum', () => {
+test('a membership change in a small cluster moves at most 10 % (or one) more replicas than the optimum', () => {
   const seen = new Set<string>();
   let moves = 0;
   let fewest = 0;
@@ -54,7 +54,7 @@ test('a change of a small cluster moves at most 10 % or one replica more than th
   assert.ok(moves <= 1.01 * fewest, `${moves} moves in all where ${fewest} are enough`);
 });
 
-test('the minimum-moves oracle exposes a plan with unnecessary moves', () => {
+test('the test oracle for the minimum number of replica moves detects a plan with unnecessary moves', () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const topology = withPlannedReplicas(clusterOf(members, 3, classWithReplicas(2)));
   const [planOf] = planReplicas(topology).classes;
@@ -116,7 +116,7 @@ test('replanning after a plan has been applied produces no edits', () => {
   }
 });
 
-test('doubling the partitions of a balanced cluster moves at most as many replicas as it has nodes', () => {
+test('doubling the partition count of a balanced ten-node cluster moves at most ten replicas', () => {
   const members = Array.from({ length: 10 }, (_, node) => member(`n${node}`, node + 1));
   const doubled = doublePartitions(withPlannedReplicas(clusterOf(members, 8, classWithReplicas(3))));
   assert.ok(movedReplicas(doubled, planReplicas(doubled)) <= members.length);

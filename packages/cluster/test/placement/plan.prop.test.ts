@@ -23,7 +23,7 @@ import { clusterOf, classWithReplicas, randomCluster, member } from '../support/
 /** `TORC_ROUNDS` multiplies the number of test cases. */
 const CLUSTERS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('plans for new clusters are spread, balanced and ordered, and report unmet constraints', () => {
+test('plans for new clusters satisfy the failure-domain and balance constraints, or report those they miss', () => {
   let thousands = 0;
   for (let seed = 1; seed <= CLUSTERS; seed += 1) {
     const topology = requireValidTopology(randomCluster(new SimRandom(seed)));
@@ -62,7 +62,7 @@ test("without failure-domain limits, a node's share of replicas is proportional 
   }
 });
 
-test("replicas beyond a heavy node's limit are divided equally among the other nodes", () => {
+test('a node with a huge weight gets one replica of every partition, and the others share the rest equally', () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const heavy = members.with(0, member('a', 1, { weight: 10_000 }));
   const plan = planReplicas(clusterOf(heavy, 4, classWithReplicas(2)));
@@ -91,7 +91,7 @@ test('in a new 60-node cluster, each node shares partitions with at least 30 oth
   }
 });
 
-test('two placement classes give their leftover replicas to different nodes', () => {
+test('when replicas do not divide evenly, two placement classes put their extra replicas on different nodes', () => {
   const members = Array.from({ length: 11 }, (_, node) => member(`n${node}`, node + 1));
   const plan = planReplicas(clusterOf(members, 6, classWithReplicas(3, 'one'), classWithReplicas(3, 'two')));
   const rounded = plan.classes.map(({ replicas }) =>

@@ -38,7 +38,7 @@ function answering(level: Level, replicas: readonly VotingReplica[]): number[][]
   return sets.filter((set) => 2 * set.length > nodes.length && beyond.every((quorum) => isQuorumMet(quorum, set)));
 }
 
-test('a numeric level needs that many replicas and at least a majority, and `all` needs every one', () => {
+test('consistency level N needs N replicas and at least a majority, and level ALL needs every replica', () => {
   forAll((replicas) => {
     for (let count = 2; count <= replicas.length; count += 1) {
       const min = Math.min(...answering(count, replicas).map(({ length }) => length));

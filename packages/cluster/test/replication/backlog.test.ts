@@ -25,7 +25,7 @@ function copierOf(keyBytes: number): KeyCopier {
 const WHOLE = copierOf(Infinity);
 const change = (size: number): Uint8Array => new Uint8Array(size);
 
-test('`after` returns only the changes after the given log position', () => {
+test('Backlog.after() returns only the changes after the given log position', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   const changes = [10, 20, 30].map(change);
   for (const [number, part] of changes.entries()) backlog.add(at(1, number + 1), part);
@@ -45,7 +45,7 @@ test('trimming drops the oldest changes first, and never an uncommitted one', ()
   assert.equal(backlog.after(at(1, 2)).length, 2, 'what may have to be undone stays, however large');
 });
 
-test('added changes are copied, and are returned intact across chunks and terms', () => {
+test('the backlog copies the changes added to it, and returns them intact whatever their size and term', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   const all = Array.from({ length: 600 }, (_, n) => change((n * 7919) % (n % 50 === 0 ? 40_000 : 300)).fill(n));
   for (const [n, changes] of all.entries()) {
@@ -59,7 +59,7 @@ test('added changes are copied, and are returned intact across chunks and terms'
   assert.deepEqual(backlog.after(at(1, 0)), [...all.slice(230, 390), change(5)]);
 });
 
-test('a catch-up replaces the uncommitted entries', () => {
+test("replaceAfter() replaces the backlog's entries after a log position with the changes of a catch-up", () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   for (let number = 1; number <= 3; number += 1) backlog.add(at(1, number), change(number));
   backlog.replaceAfter(at(1, 1), at(2, 7), change(50));
@@ -69,7 +69,7 @@ test('a catch-up replaces the uncommitted entries', () => {
   );
 });
 
-test('the backlog stores only keys, but its size limit counts the whole changes', () => {
+test('the backlog stores only the keys of changes, but counts their full size towards its limit', () => {
   for (const size of [200, 60_000]) {
     const backlog = new Backlog(copierOf(20), at(1, 0));
     for (let number = 1; number <= 5000; number += 1) {
@@ -104,12 +104,12 @@ function listSet(): KeySet {
 
 const numbersIn = (lists: readonly Uint8Array[] | undefined): unknown => lists?.map(([first]) => first);
 
-test('sizeAfter is exact for positions both at and between chunk boundaries', () => {
+test('sizeAfter() returns the exact number of bytes of the changes after any log position', () => {
   const backlog = backlogOf(200, 100);
   for (const number of [0, 1, 77, 199, 200]) assert.equal(backlog.sizeAfter(at(1, number)), 100 * (200 - number));
 });
 
-test('entries after the pinned position are kept beyond the size limit, up to 256 times that limit', () => {
+test('trimming keeps the entries after a pinned log position, until they take 256 times the size limit', () => {
   const backlog = backlogOf(100, 100);
   backlog.pinned = at(1, 10);
   backlog.trim(at(1, 100), 200);
@@ -119,7 +119,7 @@ test('entries after the pinned position are kept beyond the size limit, up to 25
   assert.ok(backlog.sizeBytes <= 256 * 25 && backlog.sizeBytes > 200 * 25, String(backlog.sizeBytes));
 });
 
-test('the missed-key set receives every trimmed key after its start position', () => {
+test('keys trimmed from the backlog are added to the set of keys that an absent follower has missed', () => {
   for (const keepBytes of [100, 4000]) {
     const backlog = backlogOf(200, 100);
     backlog.missed = new MissedKeys(at(1, 5), listSet(), { freeBytes: Infinity });
@@ -139,7 +139,7 @@ test('a missed-key set that exceeds the shared budget is discarded whole, freein
   assert.deepEqual([first.after(at(1, 0)), second.after(at(1, 0))?.length, budget.freeBytes], [undefined, 2, 50]);
 });
 
-test('restored entries get positions that never decrease and never exceed the last commit', () => {
+test('a backlog restored from disk has non-decreasing log positions, capped at the last commit', () => {
   const backlog = new Backlog(WHOLE, at(0, 0));
   const entries = [at(1, 5), at(1, 4), at(1, 20), undefined].map((upTo, n) => ({
     upTo,
@@ -152,7 +152,7 @@ test('restored entries get positions that never decrease and never exceed the la
   assert.deepEqual(numbersIn(backlog.after(at(1, 8))), [2, 3]);
 });
 
-test('restore ignores a history that begins after the last commit', () => {
+test('the backlog stays empty if the history restored from disk begins after the last commit', () => {
   const backlog = new Backlog(WHOLE, at(0, 0));
   backlog.restore(at(1, 9), { since: at(1, 12), entries: [{ upTo: undefined, keys: change(1), sizeBytes: 1 }] });
   assert.deepEqual([backlog.since, backlog.sizeBytes], [at(1, 9), 0]);

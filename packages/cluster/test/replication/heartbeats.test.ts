@@ -9,7 +9,7 @@ function withStalledFollowers(): RaftGroup {
   return group;
 }
 
-test('strict reads need no sync on the followers', () => {
+test("a read that confirms leadership by heartbeat completes even while the followers' disks are stalled", () => {
   const group = withStalledFollowers();
   for (let read = 0; read < 3; read += 1) assert.ok(group.until(group.readStrictly(0, 'a')) <= 3);
 });
@@ -24,7 +24,7 @@ test('a heartbeat does not acknowledge an earlier write that is not durable', ()
   group.until(() => isWritten() && isRead());
 });
 
-test('a follower that acknowledged heartbeats and then crashed can lead, with every committed write', () => {
+test('no committed write is lost when all replicas restart after reads that were confirmed by heartbeats', () => {
   const group = RaftGroup.elected();
   group.commit(0, 'b', 'second');
   for (let read = 0; read < 5; read += 1) group.until(group.readStrictly(0, 'a'));

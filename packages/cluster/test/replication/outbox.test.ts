@@ -26,7 +26,7 @@ function turn(outbox: Outbox, appendTo: number, ack: Ack, repeatMs: number): str
   return outbox.takeSent().map(({ message }) => (message.type === 'append' && message.receipt ? 'both' : message.type));
 }
 
-test('acknowledgements are piggybacked on appends, and only the newest is later resent separately', () => {
+test('acks are piggybacked on appends, and only the newest ack is later resent as its own message', () => {
   const outbox = new Outbox(1000);
   assert.deepEqual([turn(outbox, 2, ackOf(1), 50), turn(outbox, 2, ackOf(2), 90)], [['both'], ['both']]);
   outbox.repeatAcks(49);
@@ -36,7 +36,7 @@ test('acknowledgements are piggybacked on appends, and only the newest is later 
   assert.deepEqual(outbox.takeSent(), [{ to: 2, message: ackOf(2), isDeferred: false }]);
 });
 
-test('an ack with extra data or no append to carry it is sent separately, and cancels the resend', () => {
+test('an ack that cannot be piggybacked is sent as its own message, and the earlier ack is not resent', () => {
   const rejected = [{ partition: 1, term: NO_TERM }];
   for (const [appendTo, more] of [
     [2, { rejected }],
@@ -51,7 +51,7 @@ test('an ack with extra data or no append to carry it is sent separately, and ca
   }
 });
 
-test("stepping down removes a partition's entries from the open append, but not from earlier ones", () => {
+test("a leader that steps down removes its partition's entries from the unsent append, not from sent ones", () => {
   const stream = new OutgoingStreams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const appends = [9, 1].map((left) => {

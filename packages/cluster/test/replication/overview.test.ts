@@ -43,7 +43,7 @@ function ledWith(partition: number, serves: boolean, ...caughtUp: readonly numbe
   return replica;
 }
 
-test('the overview counts a partition as led only once it serves, and lists the lagging followers', () => {
+test('the overview counts a partition as leaderless until its leader serves, and lists lagging followers', () => {
   const replicas = [ledWith(1, true, 2, 3), ledWith(2, true, 2), ledWith(3, false), replicaOf(4)];
   const ownStream = { from: 1, name: { boot: 1, count: 0 }, number: 6, committed: 0, horizon: 0 };
   const overview = overviewOf({ ownStream, replicas: new Map(replicas.map((one) => [one.partition, one])) });

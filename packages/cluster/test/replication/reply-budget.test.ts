@@ -5,7 +5,7 @@ import { ReplyBudget } from '../../src/replication/reply-budget.ts';
 import { RequestLog } from '../../src/replication/request-log.ts';
 import { NO_TERM as TERM } from '../../src/replication/term.ts';
 
-test('one request log may use the budget that others do not, and the largest are trimmed first', () => {
+test('request logs share one memory limit for saved replies, and the largest logs are trimmed first', () => {
   const logs = [new RequestLog(0), new RequestLog(0), new RequestLog(0)];
   const budget = new ReplyBudget(3200, 100, () => logs);
   const add = (log: number, count: number): void => {
@@ -32,7 +32,7 @@ test('one request log may use the budget that others do not, and the largest are
   );
 });
 
-test('request ids beyond the usual limit count towards the budget, and are evicted with replies', () => {
+test("request ids above a log's id limit count towards the reply memory limit, and are evicted with replies", () => {
   const log = new RequestLog(0);
   const budget = new ReplyBudget(3200, 10, () => [log]);
   for (let n = 1; n <= 100; n += 1) {

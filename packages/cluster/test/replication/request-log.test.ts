@@ -32,7 +32,7 @@ test('an uncommitted request may run again once a catch-up has undone it', () =>
   assert.equal(requests.replyBytes, 2);
 });
 
-test('trimming evicts the oldest ids, after which requests of that age have an unknown outcome', () => {
+test('trimming evicts the oldest request ids, and a retry of an evicted request has an unknown outcome', () => {
   const requests = new RequestLog(0);
   for (let count = 1; count <= 130; count += 1) requests.add(name(count), at(1, count), count * 10, NO_REPLY);
   requests.trim(100, 0);
@@ -57,7 +57,7 @@ test('trimming evicts the oldest replies but keeps their request ids', () => {
   assert.deepEqual([8, 9, 11].map(replyOf), [undefined, 9, 11]);
 });
 
-test('a recent reply and all later request ids are exempt from the limits until the reply is old', () => {
+test('trimming keeps a recent reply and all later request ids, even above the size limits, until it ages', () => {
   const requests = new RequestLog(0);
   const add = (count: number, recentStamp: number): void => {
     requests.add(name(count), at(1, count), count, count === 50 ? new Uint8Array(20).fill(7) : NO_REPLY);
@@ -70,7 +70,7 @@ test('a recent reply and all later request ids are exempt from the limits until 
   assert.deepEqual([requests.since, requests.replyBytes], [141, 0]);
 });
 
-test('recent replies keep at most 20 times the usual number of ids', () => {
+test('a request log with only recent replies still keeps at most 20 times its limit of request ids', () => {
   const requests = new RequestLog(0);
   for (let count = 1; count <= 1000; count += 1) {
     requests.add(name(count), at(1, count), count, ONE);

@@ -10,14 +10,14 @@ import {
 } from '../../src/ring/doubling.ts';
 import { firstPartitionOf } from '../../src/ring/partition-number.ts';
 
-test('the target is 16 partitions per member, never below the current count or above one per slot', () => {
+test('the partition count grows to at least 16 per member, never shrinks, and is capped at 16,384', () => {
   const wanted = (members: number, partitionBits: number): number =>
     targetPartitionBits({ members: Array.from({ length: members }), partitionBits });
   assert.deepEqual([wanted(1, 0), wanted(3, 4), wanted(4, 4), wanted(5, 4)], [4, 6, 6, 7]);
   assert.deepEqual([wanted(3, 8), wanted(16, 8), wanted(17, 8), wanted(4096, 8)], [8, 8, 9, 14]);
 });
 
-test('a range id maps to the partition that contains it, unless the partitions are smaller than it', () => {
+test("a hash range's id maps to the partition that contains it, or to undefined if it spans several", () => {
   for (const first of [0, firstPartitionOf(63)]) {
     for (const position of [0, 0x12345678, 0x80000000, 0xffffffff]) {
       for (let rangeBits = 0; rangeBits <= 14; rangeBits += 1) {

@@ -48,7 +48,7 @@ function ringOf(members: number): Topology {
   return withLayout(withUnshardedClass(shardedRing(members)), [1, 2], 'unsharded');
 }
 
-test('unsharded partitions are spread evenly over the members, and sharded ones do not move', () => {
+test('the partitions of unsharded databases are spread evenly over the members, and move no sharded ones', () => {
   const topology = ringOf(4);
   const { placements } = classOf(topology, UNSHARDED_CLASS);
   for (const { actor } of topology.members) {
@@ -73,7 +73,7 @@ for (const [fixture, formatNumber, before] of [
   ['topology-5', 5, ringOf(4)],
   ['topology-5-sharded', 2, shardedRing(4)],
 ] as const) {
-  test(`version 5 with format number ${formatNumber} is read and written as release 0.2 wrote it`, () => {
+  test(`a release 0.2 topology file with format number ${formatNumber} decodes and re-encodes identically`, () => {
     const bytes = new Uint8Array(readFileSync(new URL(`../fixtures/${fixture}`, import.meta.url)));
     const topology: Topology = { ...before, allowsCollections: true };
     const read = decodeTopology(bytes);
@@ -82,7 +82,7 @@ for (const [fixture, formatNumber, before] of [
   });
 }
 
-test('a version 6 topology with a database in the staging class matches its fixture both ways', () => {
+test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
   const requested = withLayoutRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
   const staged = withCompletedSwitch(withSwitchAttempt(withStagingClass(requested, 1), { db: 1, to: STAGING_CLASS }));
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
@@ -94,7 +94,7 @@ test('a version 6 topology with a database in the staging class matches its fixt
   assert.deepEqual(encodeTopology(staged), bytes);
 });
 
-test('allowing collections changes only the version byte and checksum of an encoded topology', () => {
+test('setting allowsCollections changes only the version byte and checksum of an encoded topology', () => {
   for (const before of [shardedRing(3), ringOf(3)]) {
     const after: Topology = { ...before, allowsCollections: true };
     const bytes = encodeTopology(after);

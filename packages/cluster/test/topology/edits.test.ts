@@ -77,7 +77,7 @@ test('a member that is a voter or holds replicas cannot be removed', () => {
   refuses(() => removeMember(three(), 9), /actor 9 is not a member/);
 });
 
-test('the children of a split partition inherit its replicas, with a higher placement number', () => {
+test("the children of a split partition inherit its replicas, with the replica set's version incremented", () => {
   const before = three();
   const after = doublePartitions(before);
   assert.equal(after.partitionBits, 3);

@@ -32,7 +32,7 @@ function after(...edits: ReplicaEdit[]): { number: number | undefined; replicas:
   return { number: placement?.number, replicas: replicas?.join(' ') ?? '' };
 }
 
-test('the first replicas of a new partition start as complete, not as rebuilding', () => {
+test('the first replicas of a new partition count for quorums at once, without being rebuilt', () => {
   assert.deepEqual(placementOf(five()), {
     number: 1,
     replicas: [1, 2, 3].map((actor) => ({ actor, rebuilding: false, counted: true })),
@@ -40,7 +40,7 @@ test('the first replicas of a new partition start as complete, not as rebuilding
   assert.deepEqual(placementOf(five(), 0), { number: 0, replicas: [] });
 });
 
-test('each edit raises the placement number, and only `switch` creates a complete replica', () => {
+test("each kind of replica edit yields the expected replica list, and increments the list's version", () => {
   assert.deepEqual(after({ ...AT, kind: 'switch', from: 2, to: 4 }), { number: 2, replicas: '1 4 3' });
   assert.deepEqual(after({ ...AT, kind: 'replace', from: 2, to: 4 }), { number: 2, replicas: '1 4? 3' });
   assert.deepEqual(after({ ...AT, kind: 'add', to: 4 }), { number: 2, replicas: '1 2 3 4?+' });
@@ -49,13 +49,13 @@ test('each edit raises the placement number, and only `switch` creates a complet
   assert.deepEqual(after({ ...AT, kind: 'order', actors: [3, 1, 2] }), { number: 2, replicas: '3 1 2' });
 });
 
-test('a rebuilding replica stays rebuilding after `switch`, and becomes complete with `filled`', () => {
+test('a rebuilding replica is still rebuilding after a move to another node, until it is reported filled', () => {
   const rebuilding: ReplicaEdit = { ...AT, kind: 'rebuilding', actor: 3 };
   assert.deepEqual(after(rebuilding, { ...AT, kind: 'switch', from: 3, to: 5 }), { number: 2, replicas: '1 2 5?' });
   assert.deepEqual(after(rebuilding, { ...AT, kind: 'filled', actor: 3 }), { number: 2, replicas: '1 2 3' });
 });
 
-test("several edits of one partition raise its placement number once, and no other partition's", () => {
+test("several edits of one partition in one change increment its replica set's version once, and no other", () => {
   const topology = changeReplicas(five(), [
     { ...AT, kind: 'add', to: 4 },
     { ...AT, kind: 'drop', from: 1 },

@@ -1,5 +1,5 @@
 /**
- * A hold on keys, for a command, transaction or script that runs over many event-loop turns on a private write set.
+ * A lock (*hold*) on keys, for a command, transaction or script that runs over many turns on a private write set.
  *
  * - A hold with a scope is exclusive. It covers all keys that its script may use, and all commands for them wait.
  * - A barrier is an exclusive hold that only makes commands wait, for a flush. No write ends it, and it has no limit.

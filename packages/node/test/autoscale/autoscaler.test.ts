@@ -138,7 +138,7 @@ async function grown(): Promise<World> {
   return world;
 }
 
-test('one autoscaler is active, adds nodes one at a time, and stops each only after its removal', async () => {
+test('an autoscaler removes its added nodes one at a time, and stops each only after its removal', async () => {
   const world = await grown();
   await world.scheduler.runFor(120_000);
   assert.deepEqual(world.events, ['remove auto-2', 'stop auto-2', 'remove auto-1', 'stop auto-1']);
@@ -153,7 +153,7 @@ test('another autoscaler takes over and adds a node while the active one is down
   assert.deepEqual(world.events, ['n1 runs', 'n2 runs', 'start auto-1']);
 });
 
-test('a takeover that succeeds although its request timed out is logged once', async () => {
+test('an autoscaler logs once that it became active, even if its takeover request timed out', async () => {
   const world = new World();
   await world.scheduler.runFor(10_000);
   world.fault = 'claim-unconfirmed';
@@ -162,7 +162,7 @@ test('a takeover that succeeds although its request timed out is logged once', a
   assert.deepEqual(world.events, ['n1 runs', 'n2 runs']);
 });
 
-test('a new autoscaler stops a node that its predecessor removed, once all members reply', async () => {
+test('after a failover, the new autoscaler stops an already removed node once all members are up', async () => {
   const world = await grown();
   await world.until(() => world.isChanging);
   world.kill('n1');
@@ -223,12 +223,12 @@ test('an autoscaler without a node provider reports recommendations and starts n
   assert.deepEqual(world.events, ['n1 runs']);
 });
 
-test('the next node name ignores members whose names are not the prefix plus a canonical number', () => {
+test('the name after auto-10 is auto-11, ignoring malformed member names such as auto-011 and auto-12x', () => {
   const members = ['n7', 'auto-2', 'auto-10', 'auto-011', 'auto-12x', 'auto-13; true', 'auto-1e3'];
   assert.deepEqual(nextManagedNode(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
 });
 
-test('no node is added for a busy unsharded database, which is sharded as soon as that is safe', async () => {
+test('an overloaded unsharded database is sharded once that is safe, and no node is added before', async () => {
   const world = new World();
   const busy = { db: 2, accesses: 0.9, disk: 0 };
   world.commands = 500;

@@ -19,7 +19,7 @@ test('a steady load reports a constant rate, which drops to zero ten seconds aft
   assert.deepEqual([meter.commandsPerSecond(40_000), meter.keys(40_000), [...meter.slots(40_000)]], [0, [], []]);
 });
 
-test('a full hot-key table rejects keys seen once, and admits a hot key at its second sample', () => {
+test('a full hot-key table ignores keys that are sampled once, and admits a key at its second sample', () => {
   const meter = new HeatMeter(0);
   for (let slot = 2; slot < 5000; slot += 1) meter.add([{ ...A, slot, name: `cold ${slot}` }], 1, 1, 0);
   for (let count = 0; count < 10; count += 1) meter.add([A], 1, 1, 0);

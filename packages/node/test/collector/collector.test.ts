@@ -133,7 +133,7 @@ test('a large collection is deleted with one write, and its pages are freed in s
   world.edit('key', LIST_SHAPE, (list) => assert.equal(list.tree(0).count, 50));
 });
 
-test('a collection whose expiry is removed at the last moment keeps all pages through a compaction', async () => {
+test('no page is freed of a collection whose TTL is removed just before it expires', async () => {
   const world = await opened();
   const id = world.push('key', 100);
   world.setExpiry('key', world.node.wallMs() + 101);
@@ -160,7 +160,7 @@ test('an expired collection does not reappear without its pages after a restart 
   }
 });
 
-test('freeing the pages of a trimmed list keeps its WATCH stamp and its rank against hinted writes', async () => {
+test("freeing a trimmed list's pages does not trigger WATCH, and barely moves its last-write-wins time", async () => {
   const world = await opened();
   world.push('key', 400);
   world.edit('key', LIST_SHAPE, (list) => list.trim(0, 0, 390));
@@ -174,7 +174,7 @@ test('freeing the pages of a trimmed list keeps its WATCH stamp and its rank aga
   assert.notEqual(watched(), stamp);
 });
 
-test('the index entries of members trimmed from a sorted set are freed when its pages are on disk', async () => {
+test('the index entries of members removed from a sorted set are freed after a flush and restart', async () => {
   const world = await opened();
   world.edit('key', SORTED_SET_SHAPE, (collection) => {
     const set = new SortedSet(collection);
@@ -200,7 +200,7 @@ test('the hourly sweep deletes expired fields that are never read', async () => 
   world.edit('key', HASH_SHAPE, (collection) => assert.equal(collection.tree(0).count, 20));
 });
 
-test('a sweep looks up only one page, the owner page, of each collection', async () => {
+test('a garbage collection sweep looks up only one page of each collection', async () => {
   const world = await opened();
   for (let n = 0; n < 100; n += 1) world.push(`key ${n}`, 30);
   await world.expectRest();
@@ -210,7 +210,7 @@ test('a sweep looks up only one page, the owner page, of each collection', async
   assert.equal(world.node.pageLookups - before, 100);
 });
 
-test('a sweep frees the deleted collections that did not fit into the garbage queue', async () => {
+test('a full sweep frees the pages of deleted collections that did not fit into the garbage queue', async () => {
   const world = await opened();
   const { garbage } = world.node.collector;
   garbage.capacity = 130;

@@ -99,7 +99,7 @@ test('a deleted collection is freed although its owner page is damaged', async (
   assert.ok(world.node.collector.figures.freedPages > 90);
 });
 
-test('a collection with a damaged owner page is not freed if the damaged block may also hold its key', async () => {
+test('a deleted collection is not freed if one damaged block may hold both its key and its owner page', async () => {
   const world = await opened();
   await world.damage(await world.storeList('list'), 'list 0 ');
   await world.delete('list');

@@ -79,7 +79,7 @@ test('each sibling (concurrent value) of a key is deleted at its own expiry time
   assert.deepEqual(tombstones(), [false, true, true]);
 });
 
-test('a sibling that expired before a key hold was opened is deleted without invalidating the hold', async () => {
+test("deleting a key's already expired sibling value does not abort a script that has locked the key", async () => {
   const world = await opened();
   for (const ttlMs of [10, 1000]) {
     world.write('a', String(ttlMs), { context: [], expiresAtMs: world.node.wallMs() + ttlMs });

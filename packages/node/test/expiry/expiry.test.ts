@@ -67,7 +67,7 @@ test('repeated quick restarts do not advance the expiry clock, so no key expires
   }
 });
 
-test('a causal context with a timestamp far in the future does not make other keys expire', async () => {
+test('a write whose version vector has a timestamp far in the future does not make other keys expire', async () => {
   const world = await opened();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 60_000 });
   const ahead = world.write('b', '1') + 4096 * HOUR_MS * 24;
@@ -141,7 +141,7 @@ test('a flush keeps a tombstone while an older table still holds a value of the 
   assert.equal(world.valueCount, 0);
 });
 
-test('after a restart with the wall clock set back, the expiry clock is not before the last purge', async () => {
+test('after a restart with the wall clock set back, the expiry clock is past the expiry of purged keys', async () => {
   const world = await forgetting();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 2000 });
   world.clock.jumpWall(-HOUR_MS);
@@ -172,7 +172,7 @@ test('compaction does not purge a record with several siblings when the newest o
   assert.equal(world.record('a')?.siblings.length, 2);
 });
 
-test('after a forward clock jump is undone, the expiry clock stays ahead until an equally long downtime', async () => {
+test('the expiry clock stays an hour ahead after an undone clock jump, until the node is down an hour', async () => {
   const world = await opened();
   world.clock.jumpWall(HOUR_MS);
   world.node.keyspace.prepare();

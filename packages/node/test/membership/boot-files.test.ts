@@ -47,7 +47,7 @@ test('any flipped bit or truncation of a boot list is detected as damage', () =>
     assert.throws(() => decodeBootList(bytes.subarray(0, end), 'starts'), DamageError);
 });
 
-test("a peer's new boot is recorded only if the peer names its previously recorded boot", async () => {
+test("a peer's restart is recorded only if the peer presents the boot id that was last recorded for it", async () => {
   const { scheduler, disk } = world(1);
   const heard = new PeerBoots(files(disk).heard);
   const settle = <T>(work: Promise<T>): Promise<T> => scheduler.settle(work);
@@ -64,7 +64,7 @@ test("a peer's new boot is recorded only if the peer names its previously record
   assert.deepEqual(again.of(7), second, 'what was noted is durable');
 });
 
-test('a node recognizes its recorded boots, and accepts any boot older than its full list', async () => {
+test('a node recognizes its own past boot ids, and assumes that boots too old to be listed are its own', async () => {
   const { scheduler, disk } = world(2);
   const own = new OwnBoots(files(disk).own, 3);
   for (let boot = 1; boot <= 1030; boot += 1) await scheduler.settle(own.add({ boot, bootId: boot * 2 }));

@@ -52,7 +52,7 @@ test('the same members listed in any order give a byte-identical first topology'
   }
 });
 
-test('the first topology of a 14-member ring is encoded exactly as by commit 1dd33f72', () => {
+test('the initial topology of a 14-member ring encodes to the same bytes as in earlier versions', () => {
   const members = Array.from({ length: 14 }, (_, n) => ({
     id: `n${n}`,
     host: `h${n}`,

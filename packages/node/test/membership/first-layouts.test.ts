@@ -15,7 +15,7 @@ test('every database starts unsharded, except database 0 in a ring with more mem
   assert.deepEqual(firstLayouts({}, 4), { unsharded: without(0), shardsOnGrowth: false });
 });
 
-test('a database that keeps siblings starts sharded', () => {
+test('a database that keeps concurrent values (siblings) starts sharded', () => {
   const buckets = DEFAULT_BUCKETS.map((one) => (one.db === 2 ? { ...one, conflict: 'siblings' as const } : one));
   assert.deepEqual(firstLayouts({}, 3, buckets).unsharded, without(2));
 });
@@ -25,7 +25,7 @@ test('listing some databases as sharded leaves the others with their default lay
   assert.deepEqual(firstLayouts({ sharded: [0] }, 3), { unsharded: without(0), shardsOnGrowth: false });
 });
 
-test('a list of unsharded databases pins all layouts, whatever the size of the ring', () => {
+test('an explicit list of unsharded databases overrides the defaults, and disables automatic sharding', () => {
   assert.deepEqual(firstLayouts({ unsharded: [0, 3] }, 5), { unsharded: [0, 3], shardsOnGrowth: false });
   assert.deepEqual(firstLayouts({ unsharded: [] }, 3), { unsharded: [], shardsOnGrowth: false });
 });
@@ -35,7 +35,7 @@ test('listing a database as both sharded and unsharded is reported as a conflict
   assert.equal(layoutPinConflict({ sharded: [1], unsharded: [2] }), undefined);
 });
 
-test('the first topology records whether database 0 is sharded on growth', () => {
+test('the initial topology records whether database 0 is sharded automatically when the ring grows', () => {
   const members = ['a', 'b', 'c'].map((id) => ({ id, host: id, rack: 'r', dc: 'd', weight: 1 }));
   for (const [pins, expected] of [
     [{}, true],

@@ -50,7 +50,7 @@ class World {
   }
 }
 
-test('the share of background work falls while commits are slow, recovers, and is unlimited when idle', async () => {
+test('background work is throttled while commits are slow, recovers after, and is unthrottled when idle', async () => {
   const world = new World();
   world.commitMs = 5;
   await world.scheduler.runFor(1000);

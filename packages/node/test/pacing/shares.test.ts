@@ -21,7 +21,7 @@ function after(outlook: PacingState, windows: number, window: Partial<LatencyWin
 
 const USUAL = after(INITIAL_PACING_STATE, 10, {});
 
-test('higher client latency or event-loop lag halves the background allowance; eight normal windows restore it', () => {
+test('high client latency or event-loop lag halves the background work rate, and normal latency restores it', () => {
   assert.equal(after(USUAL, 8, { p99Ms: 6, hadBackgroundWork: true }).allowance, 1);
   assert.equal(after(USUAL, 1, { lagMs: MAX_LOOP_LAG_MS + 1 }).allowance, 0.5);
   const strained = after(USUAL, 4, { p99Ms: 8, hadBackgroundWork: true });
@@ -29,7 +29,7 @@ test('higher client latency or event-loop lag halves the background allowance; e
   assert.equal(after(strained, 8, {}).allowance, 1);
 });
 
-test('one stall, or latency caused by background work, barely raises the baseline latency', () => {
+test('the baseline latency is barely raised by a single stall, or by latency caused by background work', () => {
   assert.ok((after(USUAL, 1, { p99Ms: 5000 }).usualMs ?? 0) < 6);
   assert.ok(after(USUAL, 120, { p99Ms: 15, hadBackgroundWork: true }).allowance < 0.01);
 });

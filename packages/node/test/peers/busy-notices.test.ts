@@ -68,7 +68,7 @@ function world({ features = [FEATURE_BUSY_NOTICES], isTls = false } = {}): World
   return { notices, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
 }
 
-test('a busy notice is triggered by the total work of one event-loop turn, not of separate turns', async () => {
+test('a node tells peers that it is busy when the work of a single event-loop turn exceeds a threshold', async () => {
   const { notices, link, dedicated, pass } = world();
   notices.announce(300 * KIB);
   await pass(1);
@@ -79,7 +79,7 @@ test('a busy notice is triggered by the total work of one event-loop turn, not o
   assert.deepEqual(dedicated, []);
 });
 
-test('a busy notice is sent again only when the work has doubled', () => {
+test('a node tells peers again that it is busy only when its pending work has doubled', () => {
   const { notices, link } = world();
   for (let count = 0; count < 200; count += 1) notices.announce(100 * KIB);
   assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
@@ -96,13 +96,13 @@ test('a busy notice is withdrawn once the large message has left the send queue'
   assert.deepEqual(link.durations, [4000, 0]);
 });
 
-test('a peer of an earlier release gets no busy notice and no dedicated connection', () => {
+test('a node does not send busy notices to a peer whose release does not support them', () => {
   const { notices, link, dedicated } = world({ features: [], isTls: true });
   notices.announce(4000 * KIB);
   assert.deepEqual([link.durations, dedicated], [[], []]);
 });
 
-test('over TLS, one busy notice of the maximum duration is sent, also on a dedicated connection', async () => {
+test('over TLS, a node announces the maximum busy time once, on both the usual and a new connection', async () => {
   const { notices, link, dedicated, pass } = world({ isTls: true });
   notices.announce(600 * KIB);
   notices.announce(20_000 * KIB);

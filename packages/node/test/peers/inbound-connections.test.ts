@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { InboundConnections } from '../../src/peers/inbound-connections.ts';
 
-test("a peer's previous connection is closed, and reported once, when a new connection replaces it", () => {
+test('a new connection from a peer closes its previous one, and the disconnect callback runs once', () => {
   const events: string[] = [];
   const connection = (name: string): Connection => ({
     kind: 'urgent',

@@ -7,7 +7,7 @@ import { Broker } from '../../src/pubsub/broker.ts';
 import { IncomingQueue } from '../../src/pubsub/incoming-queue.ts';
 import { Subscriber } from '../../src/pubsub/subscriptions.ts';
 
-test('a burst of messages is delivered in order over several turns, and dropped beyond 64 MiB', () => {
+test('a burst of messages is delivered in order over several turns, and those beyond 64 MiB are dropped', () => {
   const turnEnds: (() => void)[] = [];
   const broker = new Broker(NO_OP_PROBE);
   const queue = new IncomingQueue({ onTurnEnd: (callback) => void turnEnds.push(callback) } as Clock, broker);

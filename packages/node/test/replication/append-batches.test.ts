@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppendBatches } from '../../src/replication/append-batches.ts';
 
-test('a read waits for the last replication append that carries its log batch or an earlier one', () => {
+test('a commit log batch counts as replicated only when every append that carries it is committed', () => {
   const appends = new AppendBatches(10);
   assert.equal(appends.agreedBatch, 10);
   appends.wrote(11, 5);

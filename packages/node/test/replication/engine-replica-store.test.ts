@@ -47,7 +47,7 @@ test("applying a leader's changes on a follower reproduces its value and key cou
   assert.equal(follower.count(), 0);
 });
 
-test('a caught-up follower applies appends without reading old records, with correct values and counts', async (t) => {
+test('a caught-up follower applies writes without reading old records, and its key count stays right', async (t) => {
   const [leader, follower] = [await new ReplicaStoreWorld(1).open(), await new ReplicaStoreWorld(2).open()];
   const write = (key: string, value?: string): void =>
     follower.store.putAll(packEntries([{ partition: partitionOf(key), changes: leader.write(key, value) }]));
@@ -67,7 +67,7 @@ test('a caught-up follower applies appends without reading old records, with cor
   assert.equal(follower.count(), 3);
 });
 
-test('a log commit in the middle of a command loses none of the changes captured for replication', async () => {
+test('all writes of a command are replicated, even if the log is committed in the middle of it', async () => {
   const { store, parts } = await new ReplicaStoreWorld().open();
   const write = (key: string): void => {
     const bytes = asciiBytes(key);

@@ -160,7 +160,7 @@ test('fsck accepts a directory with replication state, hints and archived uncomm
   check();
 });
 
-test('a flush truncates the log despite uncommitted changes, whose keys stay archived until they commit', async () => {
+test('a flush deletes log segments with uncommitted changes, and archives their keys until they commit', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 100; number += 1) await follower.take(number, 10);
@@ -237,7 +237,7 @@ test('a flush does not persist the log position of a batch that was rolled back'
   assert.deepEqual((await world.restart('dropped', SMALL)).store.found(PARTITION)?.mark.copy.at, logPositionAt(5));
 });
 
-test('a replica is recovered as empty if a log segment with its uncommitted keys was damaged', async () => {
+test('a replica restarts as empty if a log segment with its uncommitted keys was damaged', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
@@ -283,7 +283,7 @@ test('stored hints survive a restart unless they were removed, and do not count 
   assert.equal(world.count(), 0, 'no client sees them');
 });
 
-test("a dropped partition's records are deleted, unless the partition moves back first", async () => {
+test('the records of a partition that left this node are deleted, unless it moves back first', async () => {
   const world = await new ReplicaStoreWorld().open();
   const other = await new ReplicaStoreWorld(2).open();
   const mark = followerStateOf(undefined, logPositionAt(1), logPositionAt(1));

@@ -19,7 +19,7 @@ function openFixture(folder: string): Promise<ReplicaStoreWorld> {
   return world.open();
 }
 
-test('format 1: an uncommitted change whose log segment was removed is recovered from the key archive', async () => {
+test('a format 1 fixture yields the archived key of an uncommitted change whose log segment is gone', async () => {
   const { store, disk } = await openFixture('leader-marks-1-archive');
   assert.ok(!disk.list('').includes('log-0000000001'));
   const found = store.found(partitionOf('k0'));
@@ -30,7 +30,7 @@ test('format 1: an uncommitted change whose log segment was removed is recovered
   assert.ok(Buffer.from(found?.backlog[0]?.changes ?? []).includes('tail'));
 });
 
-test('format 1: the change history is recovered from the position bookmarks in the commit log', async () => {
+test('a format 1 fixture yields the history of changed keys from its commit log', async () => {
   const { store } = await openFixture('leader-marks-1-bookmarks');
   const history = store.found(partitionOf('k0'))?.history;
   assert.deepEqual(
@@ -40,7 +40,7 @@ test('format 1: the change history is recovered from the position bookmarks in t
   assert.ok(Buffer.from(history?.entries[0]?.keys ?? []).includes('k0'));
 });
 
-test("format 1: uncommitted changes, a damaged replica's state and a hint are read as they were written", async () => {
+test('a format 1 fixture yields its uncommitted changes, damaged replica state and hinted write', async () => {
   const { store } = await openFixture('leader-marks-1');
   const partition = partitionOf('k0');
   assert.deepEqual(store.found(partition)?.mark, {

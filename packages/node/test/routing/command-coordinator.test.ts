@@ -152,7 +152,7 @@ test('a command is redirected to the new leader that the former leader names', (
   assert.equal(ring.commands.open, 0);
 });
 
-test('at its deadline, a write that was sent has an unknown outcome, and other commands are unavailable', async () => {
+test('on timeout, a forwarded write reports an unknown outcome, and a read or unsent write unavailable', async () => {
   const ring = world();
   ring.ask('held');
   await ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(1100, resolve)));
@@ -217,7 +217,7 @@ test('a command sent to an unresponsive leader is retried as soon as a new leade
   );
 });
 
-test("repeated busy notices from a replica extend a command's deadline only once", async () => {
+test("a replica that keeps announcing that it is busy extends a command's deadline only once", async () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a', true, 1000);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { SerialMap } from '../../src/routing/serial-map.ts';
 
-test('a SerialMap behaves like a Map for increasing keys with gaps, and removals in any order', () => {
+test('the map behaves like a built-in Map for increasing keys with gaps, and removals in any order', () => {
   const step = fc.tuple(fc.constantFrom(0, 0, 0, 0, 1, 1, 400, 1500), fc.nat(2));
   const property = fc.property(fc.array(step, { minLength: 50, maxLength: 100 }), (steps) => {
     const [map, model] = [new SerialMap<string>(), new Map<number, string>()];

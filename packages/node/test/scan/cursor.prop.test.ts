@@ -8,7 +8,7 @@ import { Cursors, END_CURSOR, firstCursor, lastPositionOf, CURSORS_PER_POSITION 
 
 const position = fc.oneof(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(0, 1, 0xfffffffe, 0xffffffff));
 
-test("a key's scan cursor is a safe integer within the cursor range of its ring position", () => {
+test("a key's scan cursor is a safe integer, and cursors are ordered by the keys' ring positions", () => {
   fc.assert(
     fc.property(position, fc.uint8Array(), (at, bytes) => {
       const key = new EngineKey().pointAt(0, bytes, 0, bytes.length);
@@ -20,7 +20,7 @@ test("a key's scan cursor is a safe integer within the cursor range of its ring 
   assert.equal(firstCursor(2 ** 32), END_CURSOR);
 });
 
-test('lastPositionOf returns the last ring position of a partition', () => {
+test('the last ring position of a partition is computed from any position inside it', () => {
   fc.assert(
     fc.property(position, fc.integer({ min: 0, max: 14 }), (at, bits) => {
       const last = lastPositionOf(at, bits);

@@ -8,7 +8,7 @@ import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
 import { ReadView } from '../../src/store/views.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
-test('a log rollback on a full disk ends an open key hold as outdated', async () => {
+test('a log rollback on a full disk marks the keys read by a long-running command as outdated', async () => {
   const world = new NodeWorld();
   const { engine, holds, keyspace } = await world.open();
   const key = asciiBytes('list');

@@ -83,7 +83,7 @@ for (const [where, prefix] of [
   ['across the ring', 'key '],
   ['inside one hash tag', '{tag}'],
 ] as const) {
-  test(`a scan page of only deleted keys ends after MAX_DEAD_RECORDS, ${where}`, async () => {
+  test(`a scan page ends early after skipping 16,384 deleted keys ${where}`, async () => {
     const world = new NodeWorld(7);
     await world.open();
     const pageAfterDeleting = async (from: number, to: number): Promise<NextPageStart> => {

@@ -59,7 +59,7 @@ test('a list used as a queue is logged as small patches, uses little memtable sp
   );
 });
 
-test("a collection's head is logged whole on its first change after a flush or restart, then as patches", async () => {
+test("a collection's root record is logged in full once after a flush or restart, and then as deltas", async () => {
   const world = new NodeWorld();
   await world.open();
   for (let number = 0; number < 10; number += 1) push(world, number);
@@ -74,7 +74,7 @@ test("a collection's head is logged whole on its first change after a flush or r
   assert.deepEqual([vector.length, vector[1]?.upto, siblings[0]?.firstStamp], [2, lastStamp, lastStamp]);
 });
 
-test('a string that overwrites a patched collection survives a flush and a restart', async () => {
+test('a string that overwrites a collection logged as deltas survives a flush and a restart', async () => {
   const world = new NodeWorld();
   await world.open();
   for (let number = 0; number < 3; number += 1) push(world, number);

@@ -71,7 +71,7 @@ test("a deadline's callback may cancel another deadline of the same tick, and se
   assert.ok(later.expiredAtMs >= 50);
 });
 
-test('an earlier deadline fires on time when set after a later one, and cancelling twice is harmless', async () => {
+test('a deadline set after a later one fires on time, and a deadline cancelled twice never fires', async () => {
   const { clock, deadlines, pass } = setting();
   const [late, early] = [new Noted(() => clock.monotonicMs()), new Noted(() => clock.monotonicMs())];
   deadlines.set(late, clock.monotonicMs() + 1000);

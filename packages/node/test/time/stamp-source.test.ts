@@ -41,7 +41,7 @@ test('timestamps increase strictly across crashes and wall clock jumps in both d
   }
 });
 
-test('no timestamp is issued above the upper bound that is durable on disk', async () => {
+test('no timestamp is issued above the high-water mark that is persisted on disk', async () => {
   const world = new NodeWorld();
   await world.open();
   for (let n = 0; n < 40; n += 1) {
@@ -71,7 +71,7 @@ test('under continuous writes, the stored timestamp bound is raised without extr
   assert.ok((await durableCeiling(world)) > ceiling);
 });
 
-test('after a long idle period, the stored timestamp bound is raised before a command, not during it', async () => {
+test('after a long idle period, the timestamp high-water mark is persisted before a write, not during it', async () => {
   const world = new NodeWorld();
   await world.open();
   // The first command raises the persisted timestamp ceiling. The second finds the ceiling far enough ahead.
@@ -181,7 +181,7 @@ test('a node keeps its numeric id across restarts, and its boot number increases
   );
 });
 
-test('saving the bound on timestamps from peers is retried after a full disk', () => {
+test('saving the high-water mark of timestamps from peers is retried after it fails on a full disk', () => {
   const clock = new SimClock(new Scheduler(), { wallStartMs: 1_800_000_000_000 });
   const saved: number[] = [];
   let isDurable = false;

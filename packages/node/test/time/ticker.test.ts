@@ -22,14 +22,14 @@ function started() {
   return { ticker, ticksUntil, work };
 }
 
-test('an idle ticker ticks only when it is polled, and reports how long it slept', async () => {
+test('an idle ticker calls its handler only on poll(), and passes it the time since the last tick', async () => {
   const { ticker, ticksUntil } = started();
   assert.deepEqual(await ticksUntil(250), [[0, 0]]);
   ticker.poll();
   assert.deepEqual(await ticksUntil(500), [[250, 250]]);
 });
 
-test('a woken ticker keeps ticking for longer than a leader lease before it sleeps again', async () => {
+test('after wake(), a ticker keeps ticking for longer than a leader lease before it goes idle again', async () => {
   const { ticker, ticksUntil } = started();
   await ticksUntil(1000);
   ticker.wake();
@@ -44,7 +44,7 @@ test('a woken ticker keeps ticking for longer than a leader lease before it slee
   );
 });
 
-test('a poll that finds work resumes the ticks until the work is done', async () => {
+test('an idle ticker resumes ticking when poll() finds pending work, until that work is done', async () => {
   const { ticker, ticksUntil, work } = started();
   await ticksUntil(250);
   work.isIdle = false;

@@ -20,7 +20,7 @@ function work(clock: SimClock, turn: TurnTimeBudget, commandMs: number, bytes: n
   return Number.POSITIVE_INFINITY;
 }
 
-test('small commands stop soon after the time budget is used up, and each turn gets a new budget', async () => {
+test("commands stop running soon after an event-loop turn's time budget is spent, and resume next turn", async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const turn = new TurnTimeBudget(clock, NO_OP_PROBE);

@@ -116,7 +116,7 @@ test('appends that arrive late on a closed replication stream are ignored', () =
   assert.deepEqual([group.valueAt(2, 'a'), group.termOf(2)], ['third', term(1, 0)]);
 });
 
-test("a vote carries the voter's replica state, so the voter catches up without a probe", () => {
+test('a new leader sends catch-up data to a voter in its first append, without first asking for its state', () => {
   const group = RaftGroup.elected();
   group.isolate(0);
   group.until(() => group.serves(1));
@@ -169,7 +169,7 @@ test('a new leader commits the uncommitted entries that it has from an earlier t
   assert.deepEqual([isAcknowledged(), group.valueAt(2, 'a')], [false, 'second']);
 });
 
-test('a follower older than the backlog gets a full copy, and has no log position until it ends', () => {
+test('a follower too far behind for the backlog gets a full copy, and is at log position 0 until it is done', () => {
   const group = withFollowerBeyondBacklog();
   group.reconnect(2);
   group.until(() => group.dataStatusOf(2) === 'behind');
@@ -227,7 +227,7 @@ test('missed keys are freed once the follower has caught up', () => {
   assert.deepEqual(catchUp(group, 0, 2), ['a']);
 });
 
-test('a replica discarded after reporting its state gets a full copy, not only the missed keys', () => {
+test('a follower whose data is damaged after it reported its log position gets a full copy', () => {
   const group = afterLongAbsence();
   group.reconnect(2);
   group.until(() => group.sent.some(({ message }) => message.type === 'ack' && message.inventories.length > 0));
@@ -236,7 +236,7 @@ test('a replica discarded after reporting its state gets a full copy, not only t
   assert.equal(group.valueAt(2, 'a'), 'first');
 });
 
-test('a follower that is needed for a majority buffers a full copy and keeps its old data meanwhile', () => {
+test('a follower that is needed for a majority keeps its old data until it has received the whole full copy', () => {
   const group = withFollowerBeyondBacklog();
   group.isolate(1);
   const isAcknowledged = group.write(0, 'b', 'waiting');

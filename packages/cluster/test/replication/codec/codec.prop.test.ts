@@ -111,7 +111,7 @@ test('the encoder also enforces the limits on item count and message size', () =
   assert.throws(() => decodeReplicationMessage(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
 });
 
-test('an empty append takes 30 bytes, each entry 8 bytes of overhead, and 256 vote requests 739', () => {
+test('an empty append encodes to 30 bytes, an entry adds 8 of overhead, and 256 vote requests take 739', () => {
   assert.equal(encodeReplicationMessage(APPEND).length, 30);
   const entries = packEntries(
     Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })),

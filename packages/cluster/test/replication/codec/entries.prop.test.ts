@@ -5,7 +5,7 @@ import { dataViewOf } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { type Entries, EntriesWriter, type Entry, unpackEntries } from '../../../src/replication/codec/entries.ts';
 
-test('EntriesWriter returns the right entries for any sequence of adds, removals and takes', () => {
+test('EntriesWriter returns the same entries as an array model for random sequences of operations', () => {
   const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
   const words = dataViewOf(batch);
   const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));

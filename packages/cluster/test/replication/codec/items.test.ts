@@ -9,7 +9,7 @@ import { ItemWriter } from '../../../src/replication/codec/item-writer.ts';
 
 const FIELDS = 19;
 
-test('an item with 19 fields survives a round trip, as do the fields before and after it', () => {
+test('nested list items with 19 fields each survive an encoding round trip, as do the fields around them', () => {
   const inner = Array.from({ length: FIELDS }, (_, at) => at % 3);
   const writer = new ItemWriter();
   writer.head();

@@ -119,7 +119,7 @@ test('a voter refuses other candidates while its lease runs, even after the conn
   assert.equal(group.requestVote(2, term(2, 1)), 'granted');
 });
 
-test('a restarted voter waits one lease, since it may have granted one before (I5)', () => {
+test('a restarted voter refuses to vote for one lease duration, since it may have granted a lease (I5)', () => {
   const group = RaftGroup.elected();
   group.restart(2, 'kept');
   assert.equal(group.requestVote(2, term(2, 1)), 'lease');
@@ -157,12 +157,12 @@ test('a learner does not vote', () => {
   assert.equal(group.requestVote(3, term(2, 1)), 'cannot');
 });
 
-test('a voter refuses a term that belongs to another replica configuration (I1)', () => {
+test('a voter refuses a vote request made under another version of the replica set (I1)', () => {
   const group = RaftGroup.elected();
   assert.equal(group.requestVote(2, term(1, 1, 2)), 'placement');
 });
 
-test('a replica that has lost contact does not depose an idle leader', () => {
+test('a follower that no longer hears from an idle leader cannot depose it while the others still do', () => {
   const group = RaftGroup.elected();
   group.drops = ({ from, to }) => from === 0 && to === 2;
   group.suspectLeader(2);
@@ -171,7 +171,7 @@ test('a replica that has lost contact does not depose an idle leader', () => {
   assert.deepEqual([group.serves(0), group.termOf(1)], [true, term(1, 0)]);
 });
 
-test('a follower that suspected its leader long ago does not help to depose it while it is alive', () => {
+test("a follower's old suspicion of a live leader does not make it vote for another candidate later", () => {
   const group = RaftGroup.elected();
   group.suspectLeader(1);
   group.pass(60 * LEASE_MS);
@@ -212,7 +212,7 @@ test('a leader steps down when a follower reports a higher term (§5.1)', () => 
   assert.equal(group.termOf(0), undefined);
 });
 
-test('a leader whose majority is silent holds new commands, and then steps down', () => {
+test('a leader that gets no reply from a majority stops serving commands, and later steps down', () => {
   const group = RaftGroup.elected();
   group.drops = () => true;
   group.write(0, 'a', 'second');

@@ -47,7 +47,7 @@ test('writes too infrequent to batch are sent to all followers without delay', (
 });
 
 for (const size of [3, 5]) {
-  test(`under steady load only a majority of ${size} gets each write at once, and commits take no longer`, () => {
+  test(`under steady load, only a majority of ${size} replicas gets each write at once, at no cost in latency`, () => {
     const group = RaftGroup.elected({ size });
     writes(group, 150, size);
     group.sent.length = 0;
@@ -79,7 +79,7 @@ test('no append is deferred for a second after a WAIT has counted the replicas',
   assert.ok(writes(group, 100).some(({ lacking }) => lacking.length > 0));
 });
 
-test('an entry is not deferred on its way to the node that forwarded it', () => {
+test('a write is replicated without batching delay to the follower that forwarded it to the leader', () => {
   const urgent = [2, 3].map((node) => {
     const stream = new OutgoingStreams().open(2, { boot: 1, count: 1 });
     const request = { partition: 0, id: { node, boot: 1, count: 1 }, reply: new Uint8Array(0) };

@@ -56,7 +56,7 @@ function historyOf({ store }: ReplicaStoreWorld): unknown[] | undefined {
   return history && [history.since.number, ...history.entries.map(({ upTo, keys }) => [upTo?.number, numbersOf(keys)])];
 }
 
-test('the recovered history has every key logged since the first position bookmark, across restarts', async () => {
+test('after a restart, all keys changed since the first logged replication position are recovered', async () => {
   const options = {
     ...TEST_NODE_OPTIONS,
     engine: { ...TEST_NODE_OPTIONS.engine, memtableBytes: 1 << 23, logBytes: 1 << 23 },
@@ -74,7 +74,7 @@ test('the recovered history has every key logged since the first position bookma
   }
 });
 
-test('a position bookmark is written again after a flush removes it, but not repeatedly on an idle node', async () => {
+test('the replication position is logged again after a flush, but not repeatedly on an idle node', async () => {
   const world = await bookmarked();
   await world.flush();
   await tick(world, 2);
@@ -99,7 +99,7 @@ const ENDS: Readonly<Record<string, (world: ReplicaStoreWorld) => void>> = {
 };
 
 for (const [name, end] of Object.entries(ENDS)) {
-  test(`${name} invalidates the change history in the log, even if the replica is complete again`, async () => {
+  test(`after ${name}, a restart recovers no history of changed keys from the commit log`, async () => {
     const world = await bookmarked();
     end(world);
     world.store.markPartition(PARTITION, STOPPED);
