@@ -29,7 +29,7 @@ describe('selecting steps', () => {
     assert.deepEqual(names(selectSteps(all, ['tests'])), ['build', 'tests:pure', 'tests:shell']);
   });
 
-  it('a test tier includes the steps of the quicker tiers', () => {
+  it('selecting the long or deep test tier also selects the steps of all faster tiers', () => {
     const tiered: Step[] = [step('a'), { ...step('b'), tier: 'long' }, { ...step('c'), tier: 'deep' }];
     const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(stepsUpToTier(tiered, tier)).join(''));
     assert.deepEqual(chosen, ['a', 'ab', 'abc']);
@@ -98,7 +98,7 @@ describe('summary line', () => {
 });
 
 describe("the reporter's JSON lines", () => {
-  it('are counted, with the full error of each failure and the reason for each skip', () => {
+  it('are tallied into passes, failures with their full errors, and skips with their reasons', () => {
     const lines = [
       { kind: 'pass', name: 'a', file: 'x.test.ts' },
       { kind: 'fail', name: 'b', file: 'x.test.ts', error: 'Error: no\n  at x' },
@@ -110,7 +110,7 @@ describe("the reporter's JSON lines", () => {
   });
 });
 
-it('a skipped suite is reported with its reason, and one that ran is not counted', async () => {
+it('a skipped suite is listed with its reason, and a passed suite is not counted as a test', async () => {
   const suite = { nesting: 0, details: { type: 'suite' } };
   const events = [
     { ...suite, name: 'a', skip: 'no redis' },

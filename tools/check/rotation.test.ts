@@ -19,45 +19,45 @@ function seedsIn({ first, count }: SeedRange): number[] {
   return Array.from({ length: count }, (_, index) => first + index);
 }
 
-test('every deep-tier test file is in exactly one part of the CI rotation, or is listed as excluded', () => {
+test('every *.deep.test.ts file is in exactly one CI shard, or is listed as excluded', () => {
   const onDisk = ['packages', 'tools'].flatMap((folder) => filesUnder(folder, '.deep.test.ts'));
   assert.deepEqual([...PARTS.flatMap(({ files }) => files), ...FILES_OUTSIDE_ROTATION.keys()].toSorted(), onDisk);
   assert.deepEqual(TIER.files.toSorted(), onDisk);
 });
 
-test('every deep-tier simulation seed is in exactly one part of the CI rotation', () => {
+test('every simulation seed of the slowest test tier is in exactly one CI shard', () => {
   assert.deepEqual(
     PARTS.flatMap(({ seeds }) => seedsIn(seeds)),
     seedsIn(TIER.seeds),
   );
 });
 
-test('each part of the CI rotation has one test file, and one to five seeds', () => {
+test('each CI shard of the slowest tests has one test file, and one to five simulation seeds', () => {
   for (const { files, seeds } of PARTS) assert.ok(files.length === 1 && seeds.count >= 1 && seeds.count <= 5);
 });
 
-test('the parts of the CI rotation do not depend on the order of the test files', () => {
+test('the assignment of slow tests to CI shards does not depend on the order of the test files', () => {
   assert.deepEqual(splitIntoParts({ ...TIER, files: TIER.files.toReversed() }), PARTS);
 });
 
-test('a commit hash and its abbreviations select the same part of the CI rotation', () => {
+test('a commit hash and its abbreviations select the same CI shard of the slowest tests', () => {
   const hash = '0123456789abcdef0123456789abcdef01234567';
   for (const length of [7, 8, 12, 40]) assert.equal(parse(hash.slice(0, length)), (0x0123456 % PARTS.length) + 1);
 });
 
-test('300 different commit hashes select every part of the CI rotation', () => {
+test('300 different commit hashes together select every CI shard of the slowest tests', () => {
   const hashes = Array.from({ length: 300 }, (_, index) => createHash('sha1').update(String(index)).digest('hex'));
   assert.deepEqual(new Set(hashes.map(parse)), new Set(NUMBERS));
 });
 
-test('a part of the CI rotation can be selected by number, and invalid text is rejected', () => {
+test('a CI shard can be selected by its number, and an invalid selector is rejected', () => {
   assert.deepEqual(NUMBERS.map(String).map(parse), NUMBERS);
   for (const text of ['', '0', String(PARTS.length + 1), '1.5', 'abc123', 'HEAD']) {
     assert.throws(() => parse(text), InvalidPart, text);
   }
 });
 
-test("the tests cited for the README's claims exist, and none is in the rotated deep tier", () => {
+test("the tests cited for the README's claims exist, and none is a slow test that CI runs only sometimes", () => {
   const page = readFileSync(join(root, 'docs/internals/testing.md'), 'utf8');
   const table = /^## The README's promises\n(.*?)^## /ms.exec(page)?.[1] ?? '';
   const paths = table.match(/(?<=`)packages\/[^`]+(?=`)/g) ?? [];

@@ -27,7 +27,7 @@ it('small import cycles that share a file count as one cycle', () => {
   assert.equal(checkFileCycles(filesOf({ a: 'bd', b: 'c', c: 'a', d: 'c' })).length, 1);
 });
 
-it('a cycle of three files, a diamond, separate small cycles and test files are accepted', () => {
+it('the import cycle check allows cycles of up to three files, diamonds, and cycles among test files', () => {
   assert.deepEqual(checkFileCycles(filesOf({ a: 'b', b: 'c', c: 'a' })), []);
   assert.deepEqual(checkFileCycles(filesOf({ a: 'bc', b: 'd', c: 'd', d: '' })), []);
   assert.deepEqual(checkFileCycles(filesOf({ a: 'bcd', b: 'ad', c: 'd', d: 'c' })), []);

@@ -27,7 +27,7 @@ it('one-way imports, imports between a folder and its subfolder, and tests are n
   assert.deepEqual(checkFolderCycles([forth, ...nested, ...tests], []), []);
 });
 
-it('a tolerated cycle is accepted, and its entry is reported once the cycle is gone', () => {
+it('an allow-listed folder cycle is accepted, and its entry is reported as stale once the cycle is gone', () => {
   const tolerated = [['base/src/b', 'base/src/a']] as const;
   assert.deepEqual(checkFolderCycles([forth, back], tolerated), []);
   assert.match(checkFolderCycles([forth], tolerated)[0]?.message ?? '', /no longer import each other/);

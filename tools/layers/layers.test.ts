@@ -42,7 +42,7 @@ const base: Package = { name: 'base' };
 const usesBase = "import { a } from '@torc/base/a';";
 
 describe('the layering rule accepts', () => {
-  it('imports that the table allows', () => {
+  it('imports that the table of package layers allows', () => {
     assert.deepEqual(messages(base, { name: 'storage', dependencies: ['base'], files: { 'src/a.ts': usesBase } }), []);
   });
 
@@ -71,7 +71,7 @@ describe('the layering rule reports', () => {
     seen(/storage may not import node/, { name: 'storage', dependencies: ['node'], files });
   });
 
-  it('a type import from a package that the table does not allow', () => {
+  it('a type-only import from a package that the table of package layers does not allow', () => {
     const files = { 'src/a.ts': "import type { A } from '@torc/wire/a';" };
     seen(/storage may not import wire/, { name: 'storage', dependencies: ['wire'], files });
   });

@@ -199,7 +199,7 @@ for (const { rule, path, violations, nearMisses, around = [] } of cases) {
     const check = (text: string): readonly string[] =>
       rule.check([...around, { path, text }]).map((finding) => `${finding.path}:${finding.line} ${finding.message}`);
     for (const violation of violations)
-      it(`reports ${label(violation)}`, () => assert.notDeepEqual(check(violation), []));
+      it(`reports the violation in ${label(violation)}`, () => assert.notDeepEqual(check(violation), []));
     for (const miss of nearMisses) it(`accepts ${label(miss)}`, () => assert.deepEqual(check(miss), []));
   });
 }

@@ -26,7 +26,7 @@ test('the Kubernetes manifests use the image of the release version', () => {
   assert.deepEqual(new Set(tags), new Set([packageVersion()]));
 });
 
-test('the list of formats names the commit of every earlier release', () => {
+test('the documentation of the file formats lists the git commit of every earlier release', () => {
   const released = [...read('CHANGELOG.md').matchAll(/^## (\d+\.\d+)/gm)].slice(1).map(([, release]) => release);
   const rows = [...read('docs/internals/formats/README.md').matchAll(/^\| (\d+\.\d+) \| [\da-f]{7,} \|/gm)];
   assert.deepEqual(

@@ -18,7 +18,7 @@ test('progress shows the share, the rate and the end time, with a bar only on a 
   );
 });
 
-test('progress has no end time without a total, or before anything is done', () => {
+test('the progress line omits the estimated end time if the total is unknown or nothing is done yet', () => {
   assert.equal(progressText('reading', { doneBytes: 2 * MIB }, 1000, NOW, true), 'reading: 2.0 MiB, 2.0 MiB/s');
   assert.equal(
     progressText('reading', { doneBytes: 0, totalBytes: 10 }, 0, NOW, false),

@@ -77,7 +77,7 @@ test('killing the clock stops a running job at its current step', async () => {
   assert.deepEqual(steps, ['1.0', '1.1']);
 });
 
-test("a job's DiskError arrives as a copy, and a Crash is not wrapped in an ExecutorError", async () => {
+test("a job's promise rejects with a copy of its DiskError, or with an unwrapped simulated Crash", async () => {
   let thrown: unknown;
   const { clock, disk, executor } = makeWorld(1, (jobDisk) => ({
     open: () => {

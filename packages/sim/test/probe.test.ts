@@ -9,7 +9,7 @@ function make(cruelty: number, planted: readonly PlantedBug[] = []): SimProbe {
   return new SimProbe({ random: new SimRandom(1), cruelty, planted });
 }
 
-test('the probe counts how often each branch is reached', () => {
+test("the simulator's coverage probe counts how often each named code branch is reached", () => {
   const probe = make(0);
   for (const branch of ['a', 'b', 'a']) probe.reached(branch);
   assert.deepEqual(
@@ -21,7 +21,7 @@ test('the probe counts how often each branch is reached', () => {
   );
 });
 
-test('the probe forces rare paths at the given rate, with an independent random stream for each', () => {
+test("the simulator's probe forces each rare code path at the given rate, independently of the others", () => {
   const answers = (probe: SimProbe, choice: string): boolean[] =>
     Array.from({ length: 400 }, () => probe.cruel(choice));
   const baseline = answers(make(0.25), 'x');

@@ -9,7 +9,7 @@ function bulk(key: number): string {
   return `$${VALUE_BYTES} ${valueForKey(key, VALUE_BYTES)} `;
 }
 
-test('a reused SET pipeline encodes only the latest keys, each with its own value', () => {
+test('a SET pipeline that is reused for new keys encodes only those keys, each with its own value', () => {
   const pipeline = new Pipeline('SET', 2, VALUE_BYTES, false);
   pipeline.requestFor([99_999, 88]);
   const keys = [7, 12_345_678];

@@ -33,7 +33,7 @@ function resultsOf(rows: readonly PlannedWorkload[]): readonly ClusterResult[] {
   });
 }
 
-test('--aims all selects both measurements that each performance target compares', () => {
+test('--aims all runs the benchmarks that are needed to check every performance target', () => {
   const verdicts = checkRingTargets(resultsOf(rowsOf('--aims all')), '1dd33f72');
   assert.deepEqual(
     verdicts.map(({ ratio, met }) => `${ratio.median} ${met ? 'met' : 'missed'}`),
@@ -41,14 +41,14 @@ test('--aims all selects both measurements that each performance target compares
   );
 });
 
-test('a performance target is checked only at its own load and against its own baseline commit', () => {
+test('a performance target is skipped if the load or the baseline commit differs from its definition', () => {
   const count = (args: string, commit: string): number => checkRingTargets(resultsOf(rowsOf(args)), commit).length;
   assert.equal(count('--nodes 9 --clients any-node --per-node 16', '1dd33f72'), 2);
   assert.equal(count('--nodes 9 --clients any-node --per-node 16', 'ec3adf9'), 0);
   assert.equal(count('--nodes 9 --clients any-node', '1dd33f72'), 0);
 });
 
-test('a workload includes only the servers that can run it', () => {
+test('a benchmark workload leaves out the servers that do not support its cluster size or client type', () => {
   const rows = rowsOf('--nodes 3,5 --clients cluster,single --commands SET --pipelines 1 --servers torc,floor,etcd');
   assert.deepEqual(
     rows.map(({ row, servers }) => `${row.nodes} ${workloadName(row)} ${row.connections}: ${servers.join()}`),
@@ -66,7 +66,7 @@ test('options that contradict each other are refused', () => {
   assert.throws(() => rowsOf('--connections 9 --per-node 3'), /--per-node.* cannot be used with option '--connections/);
 });
 
-test('an explicit flag overrides --quick, which overrides the defaults of --aims', () => {
+test('an explicit benchmark flag overrides the --quick preset, which overrides the --aims preset', () => {
   const { rounds, seconds, warmSeconds, commit } = optionsOf('--quick --aims all --rounds 4');
   assert.deepEqual([rounds, seconds, warmSeconds, commit], [4, 1.5, 2, '1dd33f72']);
 });

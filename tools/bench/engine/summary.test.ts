@@ -45,7 +45,7 @@ describe('engine summary', () => {
     });
   });
 
-  test('growth is the mean CPU cost of the later parts of a fill, relative to the first part', () => {
+  test('CPU growth is the mean CPU time of the later phases of loading, divided by that of the first', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 0, writtenBytes: 0, diskBytes: 0, partCpuMs: [10, 90, 10, 20] };
     const [summary] = summarise([

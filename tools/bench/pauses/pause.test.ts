@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { summarise } from './pause.ts';
 
-test('time waiting for a CPU or the disk is subtracted from a stall and from its garbage collection', () => {
+test('time spent waiting for a CPU or the disk is excluded from event-loop stall and GC durations', () => {
   const { stalls, ...collections } = summarise([
     { kind: 'stall', atMs: 100, ms: 90, ranMs: 8, processorMs: 50, diskMs: 30 },
     { kind: 'stall', atMs: 300, ms: 25, ranMs: 25, processorMs: 0, diskMs: 0 },

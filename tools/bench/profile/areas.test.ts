@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { percentByArea, parsePerfReport } from './areas.ts';
 
-test("a function's samples are summed over all processes, and counted in one area of the code", () => {
+test('perf samples of a function are summed over all processes, and attributed to one subsystem', () => {
   const sampled = parsePerfReport(`# Overhead  Shared Object  Symbol
     40.00%  [kernel.kallsyms]  [k] tcp_sendmsg
     15.00%  [JIT] tid 7        [.] JS:*find file:///torc/packages/storage/src/memtable/memtable.ts:9:3

@@ -91,7 +91,7 @@ describe('verifying a backup', () => {
 });
 
 describe('finishing a backup', () => {
-  test('a backup whose manifest may not be durable is removed', async () => {
+  test('the backup is deleted if syncing its manifest file fails', async () => {
     const target = new (class extends MemoryTarget {
       override async put(name: string, chunks: readonly Uint8Array[]): Promise<void> {
         await super.put(name, chunks);
@@ -157,7 +157,7 @@ describe('pruning backups', () => {
     assert.deepEqual((await prune(archive, KEEP_ONE)).deleted, [full, id]);
   });
 
-  test('deletes nothing if the listing misses the manifest of a backup that is just finishing', async () => {
+  test("fails and deletes nothing if a backup's manifest appears between two listings of the files", async () => {
     let listings = 0;
     const target = new (class extends MemoryTarget {
       override async list(folders: RegExp): Promise<StoredFile[]> {

@@ -7,7 +7,7 @@ import { coversKeyRangeExactly } from '../../src/backup/coverage.ts';
 const share = (first: number, last: number, ...databases: number[]): BackupPartition => ({ databases, first, last });
 const WHOLE = share(0, 99, 0, 1);
 
-test('key ranges of different sizes and databases cover the key space in any order', () => {
+test('the coverage check accepts unordered key ranges that cover each database exactly once', () => {
   assert.ok(coversKeyRangeExactly([share(50, 99, 0), share(0, 99, 1), share(25, 49, 0), share(0, 24, 0)], WHOLE));
 });
 

@@ -105,7 +105,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     assertSameContents(await readAllKeys(target), await readAllKeys(source));
   });
 
-  test('backs up and restores keys with huge siblings or 100 siblings, also through a follower', async () => {
+  test('restores all concurrent values of a key that has 100 of them, or two of 9.5 MiB', async () => {
     const flags = ['--bucket', 'db2:siblings', '--max-value-bytes', String(16 * MIB)];
     await using ring = await TorcRing.start(3, undefined, '--partitions', '16', ...flags);
     const values = arrayOf(2, () => randomBytes(9.5 * MIB));

@@ -47,7 +47,7 @@ describe('a backup location shared by a store and its restored copy', { timeout:
   });
   after(() => place.remove());
 
-  test('changes owner to the copy only with --take-over, and keeps the earlier backups', async () => {
+  test('accepts backups from the copy only with --take-over, and keeps those of the original', async () => {
     copyTo('shared');
     const copy = await restoredAndFlushed('shared');
     assert.match(await torc('create shared', copy, 1), /is of another store\n.*--take-over/);
@@ -68,7 +68,7 @@ describe('a backup location shared by a store and its restored copy', { timeout:
     assert.deepEqual(await idsIn('shared'), [newest]);
   });
 
-  test('is not pruned if the node at the default address is the copy', async (context) => {
+  test('is not pruned if torc backup prune connects to the copy instead of the original', async (context) => {
     copyTo('nightly');
     const port = await restoredAndFlushed('nightly');
     const plan = await new NodeConnections({ host: '127.0.0.1', port, credentials: {} }).firstPlan();
@@ -81,7 +81,7 @@ describe('a backup location shared by a store and its restored copy', { timeout:
     assert.match(String(stderr.mock.calls[0]?.arguments[0]), /is of another store, so nothing was deleted/);
   });
 
-  test('accepts the copy if release 0.2 wrote the backups, until the original backs up again', async () => {
+  test('accepts backups from the copy if release 0.2 wrote it, until the original backs up again', async () => {
     copyTo('old');
     const archive = archiveAt('old');
     for (const id of first) {

@@ -14,7 +14,7 @@ for (const [name, perPlace] of [
   ['keys', 1],
   ['the pages of one large collection', COUNT],
 ] as const) {
-  test(`finds unchanged ${name} among changed, inserted and deleted ones`, async () => {
+  test(`the previous backup's index recognises unchanged ${name}, but not changed or new ones`, async () => {
     const old = Array.from({ length: COUNT }, (_, at): EntryDigest => {
       return { place: Math.floor(at / perPlace), content: at, version: 7 };
     });

@@ -151,7 +151,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     await assertRestored(port);
   });
 
-  test('a leader opens no snapshot without a majority, and undelivered hints cause exit code 1', async () => {
+  test('without a majority no snapshot opens, and a backup that may lack hinted writes exits with 1', async () => {
     const [survivor, other] = source.nodes.filter(({ isRunning }) => isRunning);
     assert.ok(survivor !== undefined && other !== undefined);
     await source.waitForFailover();

@@ -48,7 +48,7 @@ describe('an S3 listing', () => {
     'has an object without a time': (page) => page.replace(/<LastModified>.*?<\/LastModified>/, ''),
   };
   for (const [fault, spoil] of Object.entries(faults)) {
-    test(`fails if a page ${fault}`, async () => {
+    test(`fails if a page of results ${fault}`, async () => {
       for (const spoiled of [null, '4']) {
         server.intercept = ({ token }, serve) =>
           token === spoiled ? { status: 200, body: spoil(serve().body as string) } : serve();
@@ -97,7 +97,7 @@ describe('an S3 request for an object', () => {
     await assert.rejects(listed(), /bucket of s3:\/\/bucket\/torc does not exist/);
   });
 
-  test('reads an object that has the text of an S3 error document after its first line', async () => {
+  test('does not mistake an object that contains the text of an S3 error for an error reply', async () => {
     const bytes = Buffer.from(`torc backup 1\n${errorDocument('SlowDown')}`);
     await target.put('folder/0', [bytes]);
     assert.deepEqual(await requests.read(), new Uint8Array(bytes));

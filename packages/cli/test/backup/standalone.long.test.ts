@@ -64,7 +64,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     assert.equal(statSync(join(place.folder, 'store', first.id, 'manifest')).mode & 0o777, 0o600);
   });
 
-  test('refuses a target with keys; --resume keeps them, and --replace overwrites them', async () => {
+  test('a restore into a non-empty node fails, unless --resume keeps its keys or --replace overwrites', async () => {
     await sendCommands(
       target,
       ['DEL', 'hash', 'string:1'],
@@ -118,7 +118,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await torc('verify damaged', 1);
   });
 
-  test('create --verify copies keys again if a file of the base backup is corrupted', async () => {
+  test('create --verify copies keys from the node again if their file in the previous backup is corrupt', async () => {
     cpSync(join(place.folder, 'store'), join(place.folder, 'flipped'), { recursive: true });
     const folder = join(place.folder, 'flipped', first.id);
     const file = join(folder, readdirSync(folder).find((name) => name.endsWith('.data')) ?? '');

@@ -65,7 +65,7 @@ async function measured(
   return figures;
 }
 
-test('a stall slows one request in a closed loop, but every request that was due in an open loop', async () => {
+test('with a fixed rate, a stall raises the latency of all requests due during it, not just of one', async () => {
   const stallOnce = (): Store => storeOf((request) => (request === 100 ? sleep(STALL_MS) : undefined));
   const closed = await measured(stallOnce(), {});
   assert.equal(closed.all.count, 500);

@@ -30,7 +30,7 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
     return text;
   }
 
-  test("restore a standalone node's keys and users to their state at the backup", async () => {
+  test("restore a standalone node's keys and users to their state when the checkpoint was taken", async () => {
     const port = await freePortRange(1);
     const start = ['start', '--port', String(port), '--data', join(place.folder, 'data')];
     const node = await place.start(/^torc ready/m, ...start);
@@ -64,7 +64,7 @@ describe("the manual's commands for checkpoints and upgrades", { timeout: 600_00
     }
   });
 
-  test('restore a ring, and restart one member while the others keep running', async () => {
+  test("restore a ring from its members' checkpoints, and restart one member while the others run", async () => {
     const port = await freePortRange(3);
     const members = ['n1', 'n2', 'n3'];
     const start = ['dev', '--port', String(port), '--data', join(place.folder, 'data')];

@@ -72,7 +72,7 @@ describe('CLI commands on collections', { timeout: 240_000 }, () => {
     assert.match((await sh('torc explain list')).text, /winner: .* list with a head of \d+ bytes/);
   });
 
-  test('fsck reports unreachable and missing pages, and inspect labels heads and pages', async () => {
+  test('fsck reports orphaned and missing pages of a collection, and inspect labels its records', async () => {
     await node.stop();
     const sound = await sh('torc fsck data');
     assert.match(sound.text, /6 collections, \d+ pages.*no errors, no warnings/s);
@@ -91,7 +91,7 @@ describe('CLI commands on collections', { timeout: 240_000 }, () => {
     assert.match(broken.text, /key "list" in database 0: .*page \d+ is missing/);
   });
 
-  test('verify reports a differing page by its number and collection', () => {
+  test('verify identifies a page that a replica lacks by its page number and collection id', () => {
     const pages = [{ db: 1, collection: '7:99', page: 3, lacking: 'follower' } as const];
     const differences = [{ leader: 'n1', node: 'n2', verdict: 'differs', leaves: 1, keys: [], pages } as const];
     const text = comparisonText([

@@ -130,7 +130,7 @@ test('torc dev starts a ring of three, whose nodes stop on SIGTERM or when it is
   );
 });
 
-test('the notice of a slow start does not contain the words that scripts wait for', async (context) => {
+test('the notice of a slow start omits the word "ready", which scripts wait for', async (context) => {
   const data = join(folder, 'slow');
   // `torc dev` takes this process for n3, so the other nodes never reach that member.
   const lock = await DirectoryLock.acquire(join(data, 'n3'));

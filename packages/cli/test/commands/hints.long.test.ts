@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberProcesses } from '../member-processes.ts';
 
-test('without a majority hints are listed and limited by age; their delivery lets tombstones be purged', {
+test('without a majority, torc hints lists hinted writes, and writes fail once --hint-age is exceeded', {
   timeout: 240_000,
 }, async (t) => {
   const { port, start, run } = await memberProcesses(t, 3, '--hint-age 1s --tombstone-grace 1s');

@@ -94,7 +94,7 @@ for (const kind of NODES) {
       assert.match((await sh('torc explain why')).text, /^key: database 0.*\n(.*\n)*.*durable: yes/);
     });
 
-    test('writes with the same --context create siblings, and an impossible --level fails', async () => {
+    test('writes with the same --context create siblings, and a --level above the replica count fails', async () => {
       await versions(sh);
       const put = await sh('torc put k v --level 4');
       assert.equal(put.code, 1);

@@ -11,7 +11,7 @@ for (const line of [
   'bugs.ts',
   'bench/main.ts engine --rows fill --keys 1000 --stores torc --rounds 1 --values 100',
 ]) {
-  test(`tools/${line} announces its progress`, async () => {
+  test(`tools/${line} prints a progress line on stderr while it runs`, async () => {
     const args = ['--conditions=torc-src', ...`tools/${line}`.split(' ')];
     const child = spawn(process.execPath, args, { cwd: root, stdio: ['ignore', 'ignore', 'pipe'], timeout: 120_000 });
     let said = '';

@@ -70,7 +70,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.equal(await runCommand(client, 'FCALL', 'one', 0), 1);
   });
 
-  test('libraries that Redis would refuse are left out of an RDB file, and kept in JSON Lines', async () => {
+  test('function libraries that Redis cannot load are omitted from an RDB file, but kept in JSON Lines', async () => {
     const bodies = ['local floor = math.floor', 'for _ in pairs({}) do end', 'local call = redis.call'];
     for (const [at, body] of [...bodies, "redis.log(redis.LOG_DEBUG, ('a'):upper())"].entries()) {
       const source = `#!lua name=l${at}\n${body} redis.register_function('f${at}', function() return math.abs(-7) end)`;
@@ -87,7 +87,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.equal(await runCommand(client, 'FCALL', 'f3', 0), 7);
   });
 
-  test('torc scan lists the keys of all nodes despite --key-scope node', async () => {
+  test('torc scan counts the keys of the whole ring, even if the nodes run with --key-scope node', async () => {
     await runCommand(torc, 'SELECT', 2);
     await runCommand(torc, 'MSET', ...Array.from({ length: 100 }, (_, at) => [at, '']).flat());
     await runCommand(torc, 'SELECT', 0);

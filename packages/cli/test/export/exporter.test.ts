@@ -56,7 +56,7 @@ async function exported(replies: Record<string, ScriptValue[]>): Promise<{ keys:
   return { keys, losses };
 }
 
-test('a key that changes between its parts is read again, and one that is deleted is left out', async () => {
+test('a key that changes while it is being exported is read again, and a deleted one is left out', async () => {
   const result = await exported({
     changed: [part('1', '\0\x04ol'), null, part('1', '\0\x04ne'), part('0', 'w!')],
     deleted: [part('1', '\0\x04ol'), null, null],
@@ -66,7 +66,7 @@ test('a key that changes between its parts is read again, and one that is delete
   assert.deepEqual(result, { keys: ['2 changed=new!', '2 retried=v'], losses: [] });
 });
 
-test('keys that keep changing, are damaged or have siblings are reported', async () => {
+test('an export reports keys that are damaged, have concurrent values, or change during every retry', async () => {
   const result = await exported({
     busy: Array.from({ length: 5 }, () => [part('1', '\0\x04ol'), null]).flat(),
     damaged: [part('1', '\0\x04ol'), new TorcError('damaged', 'DAMAGED a page is missing')],

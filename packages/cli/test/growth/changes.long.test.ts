@@ -16,7 +16,7 @@ function mastersOf(cluster: Cluster): readonly number[] {
   return [...new Set(cluster.slots.map(([master = '']) => Number(master.split(':')[1])))].toSorted((a, b) => a - b);
 }
 
-test('add, remove and replace lose no write, and no request fails twice', { timeout: 480_000 }, async (t) => {
+test('adding, removing and replacing nodes under load loses no write, and no retried request fails', { timeout: 480_000 }, async (t) => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3);
   const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });

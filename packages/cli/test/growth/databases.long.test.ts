@@ -68,7 +68,7 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
   await ring.run('torc verify');
 });
 
-test('an existing ring ignores --unsharded, but obeys torc db unshard', LIMIT, async () => {
+test('restarting a member with --unsharded changes no database layout, but torc db unshard does', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3);
   const n3 = ring.node('n3');
@@ -95,7 +95,7 @@ test('an existing ring ignores --unsharded, but obeys torc db unshard', LIMIT, a
   assert.match((await ring.run('torc topology history')).text, /unsharded databases: 2/);
 });
 
-test('a standalone node that becomes a ring warns before sharding, and keeps MULTI working', LIMIT, async () => {
+test('torc add warns before sharding a database that has run cross-slot transactions', LIMIT, async () => {
   await using ring = new ResizableRing();
   const standalone = await ring.startStandalone();
   assert.deepEqual(await incrementBoth(standalone.port, 3), [1, 1]);

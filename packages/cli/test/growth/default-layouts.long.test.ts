@@ -87,7 +87,7 @@ async function addFourthNode(ring: ResizableRing): Promise<string> {
   return text + err;
 }
 
-test('a ring of three is unsharded, and its fourth node shards database 0 with its data', LIMIT, async () => {
+test('a ring of three has no sharded database, and adding a fourth node shards database 0 with its data', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, ...DEFAULTS);
   assert.equal(await unshardedOf(ring), '0-15');
@@ -101,7 +101,7 @@ test('a ring of three is unsharded, and its fourth node shards database 0 with i
   await ring.run('torc verify');
 });
 
-test('a command that needs one partition keeps database 0 unsharded when the ring grows', LIMIT, async () => {
+test('database 0 stays unsharded when a fourth node is added, if it has run a cross-slot RENAME', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, ...DEFAULTS);
   await ask(ring.node('n3'), 'SET', 'session:old', 'v');
@@ -110,7 +110,7 @@ test('a command that needs one partition keeps database 0 unsharded when the rin
   assert.equal(await ask(ring.node('n4'), 'RENAME', 'session:new', 'session:newer'), 'OK');
 });
 
-test('torc db unshard pins the layout of database 0', LIMIT, async () => {
+test('after torc db unshard 0, adding a fourth node does not shard database 0 automatically', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, ...DEFAULTS);
   await ring.run('torc db unshard 0');
@@ -119,7 +119,7 @@ test('torc db unshard pins the layout of database 0', LIMIT, async () => {
 });
 
 test(
-  'a standalone node stays unsharded up to three nodes, and a fourth that joins shards database 0',
+  'as a standalone node grows into a ring, database 0 is sharded only when the fourth node joins',
   LIMIT,
   async () => {
     await using ring = new ResizableRing();

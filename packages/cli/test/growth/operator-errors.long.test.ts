@@ -24,7 +24,7 @@ describe('a standalone node', { timeout: 480_000 }, () => {
   });
   after(() => ring[Symbol.asyncDispose]());
 
-  test('torc get has specific messages for a suspended node and for a standby node', async (t) => {
+  test('torc get explains its failure if the node is suspended, or is still waiting for torc add', async (t) => {
     process.kill(standalone.process.pid, 'SIGSTOP');
     t.after(() => process.kill(standalone.process.pid, 'SIGCONT'));
     assert.match(
@@ -77,13 +77,13 @@ describe('a ring', { timeout: 480_000 }, () => {
   before(() => ring.bootstrap(2));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('reports no placement violation when its third member is added', async () => {
+  test('reports no violated replica placement rule when its third member is added', async () => {
     const n3 = await ring.standby('n3');
     assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);
     await n3.process.ready();
   });
 
-  test('shows a member as quiesced in torc status until torc quiesce --end', async () => {
+  test('shows a member in maintenance as "quiesced" in torc status, until torc quiesce --end', async () => {
     await ring.run(`torc quiesce localhost:${ring.node('n3').port}`);
     assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +quiesced [^]*n3 is quiesced until/m);
     await ring.run('torc quiesce n3 --end');

@@ -18,7 +18,7 @@ async function scanPage(client: RawClient, cursor: string, seen: Set<string>): P
   return textOf(next);
 }
 
-test('partitions double while a scan is open and clients write', { timeout: 240_000 }, async (t) => {
+test('an open SCAN returns every key although the partitions are split while clients write', { timeout: 240_000 }, async (t) => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, '--partitions', '16');
   const n1 = ring.node('n1');

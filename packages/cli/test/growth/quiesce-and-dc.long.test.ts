@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
-test('no write is lost when a member is quiesced, and a data centre is fenced, restored and evacuated', {
+test('no write is lost to torc quiesce, or to fencing, restoring and evacuating a data centre', {
   timeout: 480_000,
 }, async (t) => {
   await using ring = new ResizableRing();

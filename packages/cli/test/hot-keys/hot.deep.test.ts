@@ -43,7 +43,7 @@ async function underLoad(request: (n: number) => Promise<unknown>, during: () =>
   await Promise.all([load(), during().finally(() => stop.abort())]);
 }
 
-test('reads of a hot key at level one are spread over its replicas', async () => {
+test('reads of a hot key at consistency level ONE are spread over its replicas', async () => {
   await store.put('famous', 'v', { level: 'all' });
   const isShared = ({ nodes }: RingAccessStats): boolean =>
     nodes.every(({ asked }) => asked > (nodes[0]?.asked ?? 0) / 2 + 50);
@@ -57,7 +57,7 @@ test('reads of a hot key at level one are spread over its replicas', async () =>
   );
 });
 
-test("the leaders of one node's hot partitions move to different nodes, and return after the load", async () => {
+test('leadership of hot partitions is spread over the nodes under load, and moves back afterwards', async () => {
   const { actor, classes } = (await statusOf(ring.node(1))).ring ?? assert.fail();
   const leaders = classes[0]?.leaders ?? [];
   const partitionAt = (key: string): number =>

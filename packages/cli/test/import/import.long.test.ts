@@ -101,7 +101,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.match(err, /^torc: .*truncated/);
   });
 
-  test('reports the changes that an append-only file has after its RDB data', async () => {
+  test('warns and exits with 1 if an append-only file has commands after its RDB preamble', async () => {
     await runCommand(source, 'SET', 'a', 1);
     const rdb = await dump();
     save('appendonly.aof', Buffer.concat([rdb, Buffer.from('*2\r\n$4\r\nINCR\r\n$1\r\na\r\n')]));
@@ -128,7 +128,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     );
   });
 
-  test('reads gzipped UTF-16 from a pipe, and overwrites only with --replace', async () => {
+  test('reads gzipped UTF-16 JSON Lines from a pipe, and overwrites existing keys only with --replace', async () => {
     const records = [
       { key: 'h', type: 'hash', value: { a: 'ü' } },
       { key: 'expired', value: '', expiresAtMs: 1 },
@@ -143,7 +143,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.match(text, /^imported 1 key .*, 1 key had expired$/m);
   });
 
-  test('reads a live server with a password, and maps and selects its databases', async (t) => {
+  test('logs in to a live Redis, imports the databases in --only, and renumbers them by --map', async (t) => {
     for (const db of [0, 1, 2]) {
       await runCommand(source, 'SELECT', db);
       await runCommand(source, 'SET', `key ${db}`, db);

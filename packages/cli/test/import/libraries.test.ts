@@ -57,7 +57,7 @@ function restoreInto(context: TestContext, ring: Ring): Promise<string[]> {
 }
 
 for (const [name, copyInto] of Object.entries({ 'an import': importInto, 'a restore': restoreInto })) {
-  test(`${name} reloads a function library that only one node has, so a majority stores it`, async (context) => {
+  test(`${name} stores a function library on a majority, even if one node already has it`, async (context) => {
     const ring = new Ring(SOURCE);
     assert.deepEqual(await copyInto(context, ring), []);
     assert.equal(ring.onMajority, SOURCE);

@@ -30,7 +30,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   after(() => place.remove());
 
   for (const { name, program, missing } of SERVERS) {
-    test(`loads every type from ${name}, and follows it`, { skip: missing }, async () => {
+    test(`imports every data type from ${name}, and --follow then applies its later writes`, { skip: missing }, async () => {
       await using redis = await RedisProcess.startProgram(program, ...SOURCE_FLAGS);
       const port = await place.node();
       using source = await RawClient.connect(redis.port);
@@ -157,7 +157,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.match(text, /^Exported (\d+) keys .*\nverified \1 keys/);
   });
 
-  test('--follow fails if the source has lost the changes that it missed', async () => {
+  test("--follow fails if the source's replication backlog overflows during a disconnection", async () => {
     await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0', '--repl-backlog-size', '16kb');
     using source = await RawClient.connect(redis.port);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];

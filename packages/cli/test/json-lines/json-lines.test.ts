@@ -24,7 +24,7 @@ function encoded(events: readonly RdbEvent[]): string {
   return events.map((event) => encoder.encode(event)).join('');
 }
 
-test('a valid file is decoded into the events for its keys', () => {
+test('valid JSON Lines are decoded into strings and lists with their databases and binary keys', () => {
   assert.deepEqual(decoded(CLEAN), [
     { kind: 'string', key: { db: 0, name: Buffer.from('grüße'), expiresAtMs: undefined }, value: Buffer.from('😀') },
     { kind: 'begin', key: { db: 3, name: Buffer.of(0, 255), expiresAtMs: undefined }, type: 'list' },

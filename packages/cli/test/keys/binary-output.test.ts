@@ -44,7 +44,7 @@ test('any bytes survive a round trip through the JSON output', () => {
   assert.deepEqual(toJsonBytes(Buffer.from('\ufeffmarked')), '\ufeffmarked');
 });
 
-test('torc get writes one exact value or nothing to a pipe, and lists all siblings on a terminal', () => {
+test("torc get lists a key's concurrent values on a terminal, but fails if its output is a pipe", () => {
   const key = Buffer.from('k');
   const [one, two] = [Buffer.from([0, 1]), Buffer.from('two')];
   const reading = (...values: Buffer[]): { values: Buffer[]; context: Context } => ({ values, context: Context.EMPTY });

@@ -10,7 +10,7 @@ function viewOf(answers: Readonly<Record<string, object>>): ClusterView {
   return { ring: { members }, answers: new Map(Object.entries(answers)) } as unknown as ClusterView;
 }
 
-test('hints are listed by holder and leader; a member that cannot list them shows its last count', () => {
+test("torc hints lists each member's hints, or its last reported count if it cannot be queried", () => {
   const hints = [
     { leader: null, partitions: 3, hints: 40, bytes: 4096, oldestMs: 185_000 },
     { leader: 'n3', partitions: 1, hints: 1, bytes: 90, oldestMs: 4 },

@@ -136,7 +136,7 @@ describe('a ring with leaders', () => {
     assert.match(text, /\. A A A/);
   });
 
-  test('torc status lists leaderless partitions and lagging followers, and a down node only once', () => {
+  test('torc status reports partitions without a leader and lagging followers, and a down node only once', () => {
     const ring = ledRing('n1', 1, { leaderless: 5, behind: { n2: 7, n3: 9 } });
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n3' }));
     const problems = ringProblems(
@@ -182,7 +182,7 @@ describe('torc status', () => {
   });
 });
 
-test('a replica that is known to differ is reported as a problem, and as not converged', () => {
+test("a replica whose records differ from its leader's is reported, with torc repair as the remedy", () => {
   const leaders = { leads: 64, follows: 0, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0 };
   const differs = statusOf(ringOf({ leaders: { ...leaders, differing: { n3: 2 } } }));
   const view = viewOf(ringOf({ leaders }), [['n1', differs]]);

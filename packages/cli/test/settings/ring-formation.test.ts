@@ -8,7 +8,7 @@ import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const ENDPOINT = '127.0.0.1:7379';
 
-test('--bootstrap with --expect creates a ring, --join joins one, and unset fields are omitted', () => {
+test('--bootstrap with --expect, and --join, are parsed into options for creating or joining a ring', () => {
   assert.deepEqual(ringFormationOf({ mayFound: true, expect: 3, node: 'n1' }), {
     how: { expect: 3 },
     own: { node: 'n1' },

@@ -239,7 +239,7 @@ peers = [
     ['data = 5', /line 1: data must be a string, in quotes$/],
     ['port = 99999', /^torc\.toml, line 1: invalid value "99999" for port: expected an integer from 0 to 65535\.$/],
   ] as const) {
-    test(`${JSON.stringify(file)} is rejected with a message that locates or corrects it`, () => {
+    test(`${JSON.stringify(file)} is rejected with the position of the error or a suggested fix`, () => {
       const [first = '', ...others] = problemsOf(() => resolved({ file }));
       assert.match(first, problem);
       assert.deepEqual(others, []);
@@ -272,7 +272,7 @@ test('the output of --print-config, used as a --config file, gives the same opti
   }
 });
 
-test('a member takes its port from --peers, and rejects a conflicting flag or file entry', () => {
+test('a member takes its port from --peers, and rejects a different port in --port or the config file', () => {
   const ring = { node: 'n1', peers: PEERS };
   const { resolved: found, start } = plan({ flags: ring, environment: { TORC_PORT: '5' } });
   assert.ok(start.options.peering !== undefined);

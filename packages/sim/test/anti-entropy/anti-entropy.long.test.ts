@@ -149,7 +149,7 @@ test('verification reports unknown, not equal, for a follower that is down or ha
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
 });
 
-test('an anti-entropy check that is started on a follower compares nothing', async () => {
+test('an anti-entropy repair that is started on a follower instead of the leader does nothing', async () => {
   const ring = await ringOf('follower');
   assert.deepEqual(await check({ ...ring, leader: ring.follower }, 'repair'), {});
 });

@@ -7,7 +7,7 @@ import { detectPlantedBugs } from '../../src/bugs/detectors.ts';
 const BUGS = 5;
 const MAX_RUNS = 100;
 
-test(`the first ${BUGS} planted bugs are each detected within ${MAX_RUNS} runs`, async () => {
+test(`the simulator detects each of the first ${BUGS} deliberately injected bugs within ${MAX_RUNS} runs`, async () => {
   const caught: string[] = [];
   for await (const { bug, runs, verdict } of detectPlantedBugs(PLANTED_BUGS, MAX_RUNS)) {
     assert.ok(runs > 0, `${bug}: ${verdict}`);

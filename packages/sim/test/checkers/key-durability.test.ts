@@ -72,7 +72,7 @@ describe('after a restart, the durability checker reports', () => {
     );
   });
 
-  test('a stamp that was never written, or the wrong value for a stamp', () => {
+  test('a timestamp that no write had, or a value that does not match its timestamp', () => {
     assert.match(
       String(crashedAfter([value(1, 1)], 1).checkAfterRestart(shows(7), NOW)),
       /stamp 7, which was never written/,
@@ -80,7 +80,7 @@ describe('after a restart, the durability checker reports', () => {
     assert.match(String(crashedAfter([value(1, 1)], 1).checkAfterRestart(shows(1, 'other'), NOW)), /answers other/);
   });
 
-  test('a rejected write, even if its batch number was reused and became durable', () => {
+  test('a rejected write that is readable, even if a later batch with the same number was synced', () => {
     const checker = new KeyDurabilityChecker();
     checker.attempted(value(1, 1));
     checker.refused(1);
@@ -127,7 +127,7 @@ describe('the durability checker on a running node', () => {
     assert.match(String(checker.checkRead(shows(2), NOW, true)), /refused/);
   });
 
-  test('requires a write that was read to survive a crash only if the read was durable', () => {
+  test('requires a value that was read to survive a crash only if that read waited for the disk sync', () => {
     for (const durable of [true, false]) {
       const checker = new KeyDurabilityChecker();
       checker.attempted(value(1, 1));
@@ -146,7 +146,7 @@ test('the durability checker accepts a purged expired value even after the wall 
 });
 
 describe('the durability checker for snapshots', () => {
-  test('requires the acknowledged write until it has expired, even if the wall clock then moves back', () => {
+  test('requires an acknowledged value until it expires, and not again if the wall clock moves back', () => {
     const checker = crashedAfter([value(1, 1, NOW)], 1);
     assert.deepEqual(checker.durableWrite(NOW - 1), { attempt: value(1, 1, NOW), mayBeForgotten: false });
     assert.equal(checker.durableWrite(NOW)?.mayBeForgotten, true);
@@ -154,7 +154,7 @@ describe('the durability checker for snapshots', () => {
     assert.equal(checker.durableWrite(NOW - 1)?.mayBeForgotten, true);
   });
 
-  test('does not require a tombstone or an unacknowledged write', () => {
+  test('allows a snapshot to omit a tombstone or an unacknowledged write', () => {
     assert.equal(crashedAfter([deletion(1, 1)], 1).durableWrite(NOW)?.mayBeForgotten, true);
     assert.equal(crashedAfter([value(1, 1)], 0).durableWrite(NOW), undefined);
   });

@@ -126,7 +126,7 @@ const LARGE: Omit<RegisterSimulationOptions, 'weights'> = {
   latestEffectMs: 5000,
 };
 
-test('checking 5,000 operations of 30 clients, 10 % of unknown outcome, takes at most one state each', () => {
+test('checking 5,000 operations of 30 clients visits at most one search state per operation', () => {
   for (const pauseMs of [0.1, 5]) {
     for (const [shape, weight] of [...SHAPES, weights(1, 1, 0, 8, 0), weights(0, 1, 0, 10, 0)].entries()) {
       const { operations } = simulateRegister(new SimRandom(shape), { ...LARGE, pauseMs, weights: weight });

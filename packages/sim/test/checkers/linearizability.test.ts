@@ -153,7 +153,7 @@ describe('the checker accepts as linearizable', () => {
     });
   }
 
-  test('a read of the initial value, only if that value was declared', () => {
+  test('a read of a value that was never written, only if it is given as the initial value', () => {
     const operations = operationsOf([read('0', 0, 1), write('1', 2, 3), read('1', 4, 5)]);
     assert.equal(checkRegister(operations, { initial: '0' }).verdict, 'legal');
     assert.equal(checkRegister(operations).verdict, 'illegal');

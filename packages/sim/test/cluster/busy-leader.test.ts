@@ -190,7 +190,7 @@ function runLong({ mock }: TestContext, { cluster, leader }: Ring, ms: number): 
 }
 
 for (const level of ['quorum', 'strict']) {
-  test(`a blind write at ${level} that outlasts its timeout runs once, on the leader`, async (t) => {
+  test(`a plain write at consistency level ${level} runs once, on the leader, even if it outlasts its timeout`, async (t) => {
     const ring = await startRing();
     const counts = runLong(t, ring, 4000);
     assert.equal(await ring.ask(ring.followers[0], [['TORC.LEVEL', 'WRITE', level], MSET]), 'OK');
@@ -228,7 +228,7 @@ for (const [kind, commands] of [
   ['transaction', [['MULTI'], ...READS, UNION, ['INCR', 'k'], ['EXEC']]],
   ['script', [['EVAL', UNION_SCRIPT, '3', '{k}out', '{k}a', 'k']]],
 ] satisfies [string, string[][]][]) {
-  test(`a forwarded ${kind} that holds its keys for longer than any deadline runs once`, async (t) => {
+  test(`a forwarded ${kind} runs only once, even if it takes longer than every timeout`, async (t) => {
     const ring = await startRing();
     const { cluster, leader, followers } = ring;
     await addMembers(ring, '{k}a');
@@ -245,7 +245,7 @@ for (const [kind, commands] of [
   });
 }
 
-test('a transaction that cannot run in slices sends a busy notice only if it does much work', async (t) => {
+test('a leader warns its followers of a pause before a large uninterruptible transaction, not a small one', async (t) => {
   const ring = await startRing();
   const { cluster, leader, followers } = ring;
   await addMembers(ring, '{k}a');
@@ -263,7 +263,7 @@ test('a transaction that cannot run in slices sends a busy notice only if it doe
   assert.ok(noted.mock.callCount() > 0);
 });
 
-test('LCS across slots is answered while a long script runs on its coordinator', async () => {
+test('a cross-slot LCS is answered while a long script is running on the node that received it', async () => {
   const { cluster, followers, ask } = await startRing();
   const [coordinator] = followers;
   const other = Array.from({ length: 20 }, (_, n) => `other${n}`).find((key) => cluster.leader(key) !== coordinator);

@@ -105,7 +105,7 @@ function planFor({ levels, fault }: Bug, seed: number): ClusterPlan {
 }
 
 for (const bug of BUGS) {
-  test(`a checker reports it when ${bug.name}`, async (t) => {
+  test(`the simulation's checkers report a violation when ${bug.name}`, async (t) => {
     for (let seed = 0; seed < MAX_SEEDS; seed += 1) {
       const plan = planFor(bug, seed);
       bug.plant(t.mock);

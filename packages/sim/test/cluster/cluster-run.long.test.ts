@@ -13,7 +13,7 @@ import { runSeed } from '../../src/cluster/seed-run.ts';
 /** Random unless `TORC_SEED` is set. The test runner in `tools/check` sets it. */
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
-test('a run with dense traffic and faults has no violation, and reaches the minimum activity', async (t) => {
+test('a simulation with heavy traffic violates no invariant, and has enough operations and faults', async (t) => {
   t.diagnostic(`seed ${FIRST_SEED}`);
   // Use more faults than the default, because some of them are scheduled after the last operation.
   const run = await runSeed(generatePlan({ seed: FIRST_SEED, pace: 'dense', faults: 40 }));

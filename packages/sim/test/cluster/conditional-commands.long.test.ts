@@ -70,7 +70,7 @@ test('SET IFEQ stays linearizable while leaders are killed, because a resent com
   assert.equal(await swapThroughFailovers(), 'illegal');
 });
 
-test('a node without a leader rejects SET IFEQ at every level, although its own replica matches', async () => {
+test('an isolated node rejects SET IFEQ at every consistency level, even if its local value matches', async () => {
   const cluster = await TestCluster.start({ seed: 'cut', members: nodesInDc('a', 3), replicaCount: 3 });
   await cluster.write('a1', 'k', 'old', 'all');
   const cut = cluster.cutOff('a3');
@@ -109,7 +109,7 @@ function anyReply(reply: Reply): RequestResult {
   return { outcome: 'applied', values: [reply instanceof ErrorReply ? reply.text : JSON.stringify(reply)] };
 }
 
-test('a node without a leader stores MSETEX and DELEX as hints only if they have no condition', async () => {
+test('an isolated node accepts MSETEX and DELEX for hinted handoff only if they are unconditional', async () => {
   const cluster = await TestCluster.start({ seed: 'hints', members: nodesInDc('a', 3), replicaCount: 3 });
   await cluster.write('a1', 'k', 'old', 'all');
   const cut = cluster.cutOff('a3');
@@ -165,7 +165,7 @@ test('conditional commands are rejected until all members are upgraded, then wor
   assert.deepEqual(await repliesAt(cluster, 'a1', ...commands), ['"OK"', '1', '0', '1', 'null']);
 });
 
-test('the stream and rank options of Redis 8 are rejected while a member runs 0.2, also in scripts', async () => {
+test("Redis 8's stream and ZRANK options are rejected, also in scripts, while a member runs Torc 0.2", async () => {
   const cluster = await TestCluster.start({
     seed: 'streams',
     members: nodesInDc('a', 3),

@@ -118,7 +118,7 @@ test('while one data centre is down the others serve quorum, and it catches up a
   }
 });
 
-test('local_one and local_quorum fail with LEVEL in a data centre that has no replica', async () => {
+test('local_one and local_quorum requests fail with a LEVEL error in a data centre without replicas', async () => {
   const members = [...nodesInDc('a', 3), ...nodesInDc('b', 1)];
   const cluster = await TestCluster.start({
     seed: 'none here',

@@ -76,7 +76,7 @@ test('a leader whose clock jumps ahead deletes nothing early', async () => {
   assert.deepEqual(counts(cluster), [0, 0, 0]);
 });
 
-test("a backup includes keys that have expired only according to their leader's fast clock", async () => {
+test("a backup keeps keys that look expired only because their leader's clock has jumped ahead", async () => {
   const cluster = await filled(20_000);
   cluster.sim('a1').clock.jumpWall(HOUR_MS);
   const { node } = cluster.node('a1');
@@ -105,7 +105,7 @@ test('a sibling that a read finds expired is deleted from every replica', async 
   for (const id of NODES) assert.deepEqual(cluster.storedValues(id, 'key', SIBLINGS_DB), ['new']);
 });
 
-test('background expiry deletes nothing while no peer reports its clock, as in an earlier release', async () => {
+test('background expiry deletes nothing while the peers run a release that does not report its clock', async () => {
   const cluster = await filled(5000, { lacks: [FEATURE_TIME] });
   await cluster.world.pass(10_000);
   assert.deepEqual(counts(cluster), [60, 60, 60]);

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodesInDc, TestCluster } from './test-cluster.ts';
 
-test('a forwarded write at level all waits for a slow replica, also after an idle while', async () => {
+test('a forwarded write at consistency level ALL waits for a slow replica, even after 30 idle seconds', async () => {
   const cluster = await TestCluster.start({ seed: 'idle', members: nodesInDc('a', 3), replicaCount: 3 });
   const [, asked = '', slow = ''] = cluster.replicas('k');
   await cluster.write(asked, 'k', 'first', 'all');

@@ -63,7 +63,7 @@ async function failBack(cluster: TestCluster, at: string, dc: string, ...ids: re
   await cluster.until(() => isCaughtUp(cluster));
 }
 
-test('a quiesced member gives up leadership, reboots without delays or spares, and leads again later', async () => {
+test('a member in maintenance hands over leadership, and its reboot delays no command and moves no replica', async () => {
   const cluster = await startRing('quiesce', { nodes: 4, partitionBits: 3, spareAfterMs: 2000 });
   const { quiesce } = apisAt(cluster, 'a1');
   const [spread, replicas] = [leaderCounts(cluster).join(), KEYS.map((key) => cluster.replicas(key))];
@@ -148,7 +148,7 @@ test('fencing half of the replicas loses no write, even if only one survivor has
   assert.deepEqual(cluster.storedValues('a2', 'local'), ['v']);
 });
 
-test('planted bug: writes are lost if a mere majority of the survivors can elect after a fence', async (t) => {
+test('the test detects lost writes if elections after fencing a data centre need only a simple majority', async (t) => {
   t.mock.getter(Replica.prototype, 'votesNeeded', function (this: Replica) {
     return this.majority;
   });
@@ -203,7 +203,7 @@ for (const [name, copies] of [
   });
 }
 
-test('fencing is refused for a reachable data centre, and for a majority unless the loss is accepted', async () => {
+test('fencing a data centre is refused if it is reachable, or holds a majority and data loss is not accepted', async () => {
   const cluster = await startDcs('fence most', { a: 2, b: 1 });
   const { dcs } = apisAt(cluster, 'b1');
   const fence = { action: 'fence', dc: 'a' } as const;

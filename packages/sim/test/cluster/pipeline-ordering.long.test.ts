@@ -9,7 +9,7 @@ for (const [ring, seed, lacks] of [
   ['three nodes', 1, []],
   ['a ring with a node of an earlier release', 3, [FEATURE_PIPELINES]],
 ] as const) {
-  test(`pipelines take effect in order on ${ring}`, async () => {
+  test(`pipelined commands take effect in the order sent, on ${ring}`, async () => {
     const { violations, checked } = await runPipelineOrderWorkload({ seed, lacks });
     assert.deepEqual(violations, []);
     assert.ok(checked > 50, `${checked} pipelines were checked`);

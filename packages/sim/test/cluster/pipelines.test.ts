@@ -157,7 +157,7 @@ for (const [what, lacks] of [
   ['', []],
   [', also on a leader of an earlier release', [FEATURE_PIPELINES]],
 ] as const) {
-  test(`a write does not overtake a command on another key that waits for the disk${what}`, async (t) => {
+  test(`a pipelined write waits for an earlier command on another key that is reading the disk${what}`, async (t) => {
     const ring = await Ring.start(UNSHARDED_DB, lacks);
     const endRead = ring.pauseNextRead(t);
     ring.send('INCR first', 'SET second yes');
@@ -168,7 +168,7 @@ for (const [what, lacks] of [
   });
 }
 
-test('a leader of an earlier release is forwarded one pipelined command at a time', async (t) => {
+test('pipelined commands are forwarded one at a time if the leader runs an earlier release', async (t) => {
   const ring = await Ring.start(0, [FEATURE_PIPELINES]);
   const appends = countAppends(t, ring);
   assert.deepEqual(await ring.ask(...times(5, () => 'INCR key')), ['1', '2', '3', '4', '5']);
@@ -197,7 +197,7 @@ test('pipelined commands do not overtake an EVALSHA whose script the leader lack
   assert.deepEqual(await ring.ask(`EVALSHA ${sha} 1 other`, 'INCR count', 'GET count'), ['1', '2', '2']);
 });
 
-test('a pipelined write waits for the delivery of earlier replies that are too large to replicate', async () => {
+test('a pipelined write does not run until the large replies of earlier reads have been delivered', async () => {
   const ring = await Ring.start(UNSHARDED_DB);
   const large = 'x'.repeat(3000);
   await ring.ask(`SET key ${large}`);
@@ -231,7 +231,7 @@ test('the timeout of a pipelined command restarts when the command before it suc
   assert.ok(ring.world.scheduler.nowMs() - beganMs >= 30 * 200);
 });
 
-test('after a pipelined command times out without a majority, later ones are served leaderless', async () => {
+test('after a pipelined INCR times out on an isolated node, a later GET and SET succeed without a leader', async () => {
   const ring = await Ring.start(UNSHARDED_DB);
   await ring.ask('SET a old');
   await ring.world.pass(100);

@@ -77,7 +77,7 @@ test('an INCR or SET GET whose reply was lost is retried, and runs only once', a
   assert.equal(checkRegisterCalls(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'illegal');
 });
 
-test('a write that was both forwarded and kept as a hint takes effect once', async (t) => {
+test('a write that was both forwarded to the leader and stored for hinted handoff takes effect once', async (t) => {
   const script = async ({ cluster, leader, follower, ask, forward }: Stage): Promise<void> => {
     const { call } = await forward({ kind: 'write', value: 'first', level: 'quorum', isPlain: true, form: 'torc' });
     const cut = cluster.cutOff(follower);
@@ -101,7 +101,7 @@ test('a write that was both forwarded and kept as a hint takes effect once', asy
   assert.match(checkMixedConsistency(await play(script), -1).join(), /returns first again/);
 });
 
-test('a write at strict is never acknowledged as a hint, and so stays linearizable', async (t) => {
+test('a write at consistency level STRICT never uses hinted handoff, and so stays linearizable', async (t) => {
   const script = async ({ cluster, leader, follower, ask }: Stage): Promise<void> => {
     const cut = cluster.cutOff(follower);
     await ask(follower, { kind: 'write', value: 'v', isPlain: true });
@@ -177,7 +177,7 @@ test('an uncommitted write is rolled back after a restart, even if the disk was 
 });
 
 for (const aheadMs of [30_000, 7_200_000]) {
-  test(`restarted replicas do not rerun a command from a node whose clock is ${aheadMs} ms ahead`, async () => {
+  test(`a retried INCR runs once across replica restarts, with the sender's clock ${aheadMs} ms ahead`, async () => {
     const cluster = await TestCluster.start({ seed: 'ahead', members: nodesInDc('a', 4), replicaCount: 3 });
     const { world } = cluster;
     const replicas = cluster.replicas('k');

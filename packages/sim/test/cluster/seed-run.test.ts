@@ -24,7 +24,7 @@ const ENOUGH: ClusterRunResult = {
   hash: 'one',
 };
 
-test('a run with too little activity lists each minimum that it missed', () => {
+test('a simulation with too few nodes, operations, faults or compactions reports each shortfall', () => {
   assert.deepEqual(unmetActivityMinimums(ENOUGH), []);
   const lacking: readonly [Partial<ClusterRunResult>, RegExp][] = [
     [{ nodes: 2 }, /2 nodes/],
@@ -43,7 +43,7 @@ test('a run with too little activity lists each minimum that it missed', () => {
   }
 });
 
-test('every fifth seed runs twice, and a different trace hash is a violation', async () => {
+test('every fifth seed is run twice, and differing trace hashes are reported as nondeterminism', async () => {
   for (const seed of [4, 5]) {
     let runs = 0;
     const run = (): Promise<ClusterRunResult> => Promise.resolve({ ...ENOUGH, hash: `hash ${(runs += 1)}` });

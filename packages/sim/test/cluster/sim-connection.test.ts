@@ -44,12 +44,12 @@ test('an UNKNOWN error gives a write an unknown outcome, and a TIMEOUT error rej
   assert.equal((await exchange(SET, '-TIMEOUT it was not begun\r\n')).outcome, 'rejected');
 });
 
-test('a client does not assume that a leader served a SET at quorum', async () => {
+test('the simulated client records a SET at QUORUM as possibly served without a leader', async () => {
   assert.equal((await exchange(SET, '+OK\r\n')).isLeaderless, false);
   assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isLeaderless, undefined);
 });
 
-test('a torn transaction yields a value that was never written, or is reported as a violation', async () => {
+test('the simulated client exposes a non-atomic EXEC: mismatched reads, or a write that partly failed', async () => {
   const read: SimRequest = { ...SET, kind: 'read', twin: '{k}twin', form: 'multi' };
   const queued = '+OK\r\n+QUEUED\r\n+QUEUED\r\n';
   assert.deepEqual((await exchange(read, `${queued}*2\r\n$1\r\na\r\n$1\r\na\r\n`)).values, ['a']);

@@ -84,7 +84,7 @@ async function repair(t: TestContext, { leader, world }: Ring, during?: () => Pr
   return sentBytes;
 }
 
-test('repairing two pages does not transfer the whole collection, even under writes', async (t) => {
+test('repairing two pages of a large list does not transfer the whole list, even during writes to it', async (t) => {
   const ring = await filledRing((_, value) => `RPUSH ${KEY} ${value}`);
   tamper(ring, pageBucketOf(0));
   const sentBytes = await repair(t, ring, async () => {
@@ -95,13 +95,13 @@ test('repairing two pages does not transfer the whole collection, even under wri
   assert.deepEqual([broken, unreachable], [[], []]);
 });
 
-test('repairing two strings does not transfer all keys of their hash tag', async (t) => {
+test('repairing two string keys does not transfer the other keys with the same hash tag', async (t) => {
   const ring = await filledRing((n, value) => `SET {tag}${n} ${value}`);
   tamper(ring, 0);
   assert.ok((await repair(t, ring)) < 300 * KIB);
 });
 
-test('a repair sends the whole Merkle leaf to a follower of an earlier release', async (t) => {
+test('a repair sends all keys of a differing Merkle leaf if the follower runs an earlier release', async (t) => {
   const ring = await filledRing((n, value) => `SET {tag}${n} ${value}`);
   const { peers } = ring.leader.running;
   const hasFeature = peers.hasFeature.bind(peers);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runListCopyWorkload } from '../../src/workloads/list-copy.ts';
 
-test('a COPY that runs in slices appears atomically, and loses no concurrent write', async () => {
+test('an incremental COPY of a large list appears atomically, and loses no concurrent write', async () => {
   const { violations, copies } = await runListCopyWorkload(Number(process.env['TORC_SEED'] ?? 1), []);
   assert.deepEqual(violations, []);
   assert.ok(copies > 2, `${copies} copies were made`);

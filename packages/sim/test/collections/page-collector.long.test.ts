@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { runPageCollectorWorkload } from '../../src/workloads/page-collector.ts';
 
 for (const seed of [1, 2]) {
-  test(`deleted elements stay deleted and their space returns on every replica, seed ${seed}`, async () => {
+  test(`deleted list elements stay deleted, and every replica reclaims their disk space, seed ${seed}`, async () => {
     assert.deepEqual(await runPageCollectorWorkload(seed, []), []);
   });
 }

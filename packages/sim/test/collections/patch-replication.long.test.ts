@@ -11,7 +11,7 @@ const BRANCHES: Partial<Record<(typeof PATCH_SCENARIOS)[number], string>> = {
 };
 
 for (const scenario of PATCH_SCENARIOS) {
-  test(`replicas end up equal when ${scenario}`, async () => {
+  test(`replicas of a hash and a list that are updated by patches end up equal when ${scenario}`, async () => {
     const { violations, reached } = await runPatchReplicationWorkload(
       scenario,
       Number(process.env['TORC_SEED'] ?? 1),

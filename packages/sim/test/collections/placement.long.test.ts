@@ -56,7 +56,7 @@ test('collection pages follow their partitions through moves and splits, and KEY
   assert.deepEqual(keys.split(' ').sort(), KEYS);
 });
 
-test('collection pages survive a crash of all members, and reach a rebuilt member as tables', async () => {
+test('large lists survive a crash of all members, and a member that lost its disk gets them as SSTables', async () => {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, always: ['small-ranges-go-as-tables'] });
   await fill(world);
   const [first, second, filled] = [memberAt(world, 0), memberAt(world, 1), memberAt(world, 2)];
@@ -71,7 +71,7 @@ test('collection pages survive a crash of all members, and reach a rebuilt membe
   assert.ok(filled.running.leaders.transfers.receiver.receivedBytes > KEYS.length * 1000);
 });
 
-test('an emptied database is unsharded after its pages are freed, even if none was queued for that', async (t) => {
+test('unsharding a flushed database first frees its leftover collection pages, even untracked ones', async (t) => {
   const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
   await fill(world, 1);
   for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});

@@ -46,7 +46,7 @@ function leaderOf({ members }: ClusterWorld): SimMember | undefined {
 }
 
 for (const newest of [0, 2]) {
-  test(`restoring backups of different ages keeps the newest lists (newest on member ${newest})`, async () => {
+  test(`when members restore backups of different ages, the newest lists win (newest on member ${newest})`, async () => {
     const world = await restoredRing(newest);
     await world.start();
     await assertCollectionsIntact(world);
@@ -55,7 +55,7 @@ for (const newest of [0, 2]) {
   });
 }
 
-test('a restored member that starts late does not mix its pages into a list that has changed', async () => {
+test('a member that starts late from a backup does not corrupt a list that was modified meanwhile', async () => {
   const world = await restoredRing(2);
   const late = memberAt(world, 2);
   await world.start([late.id]);
@@ -71,7 +71,7 @@ function stateOf({ member }: SimMember): string | undefined {
   return member?.leaders.leadership?.maintenance.reportOf(0)?.state;
 }
 
-test('an electable replica has valid trees throughout a merge of backups, even if a member crashes', async () => {
+test('while restored backups are merged, no replica that could lead has a broken list, even after a crash', async () => {
   const interrupted: string[] = [];
   for (const newest of [0, 1]) {
     // Only two members start, so neither can serve before the other has the merged records.

@@ -4,7 +4,7 @@ import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import { runRollingUpgradeWorkload } from '../../src/workloads/rolling-upgrade.ts';
 
-test('a ring stores collections only once every member supports them, and then refuses older releases', async () => {
+test('a rolling upgrade enables collections only once all members support them, then bars older releases', async () => {
   assert.deepEqual(await runRollingUpgradeWorkload(1, []), []);
 });
 

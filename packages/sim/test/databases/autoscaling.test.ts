@@ -9,7 +9,7 @@ import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
 
-test('the autoscaler shards a busy database only if none of its recorded commands would fail', async () => {
+test('the autoscaler does not shard a busy database that has run a cross-slot RENAME, until CLEARUSES', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
   const growth = new MembershipApi(a1.running, a1.clock);

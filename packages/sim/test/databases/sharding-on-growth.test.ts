@@ -8,7 +8,7 @@ import { MembershipApi } from '@torc/node/admin/membership-api';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, startRingWithBothLayouts } from './two-layouts.ts';
 
-test("a cross-slot command stops the automatic sharding of database 0, but not an operator's", async () => {
+test('a past cross-slot RENAME blocks automatic sharding of database 0, but not manual sharding', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
   const growth = new MembershipApi(a1.running, a1.clock);

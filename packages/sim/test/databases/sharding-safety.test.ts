@@ -52,7 +52,7 @@ async function agreeOn(world: ClusterWorld, verdict: string, message?: string): 
   assert.deepEqual(verdicts(world), [verdict, verdict, verdict], message);
 }
 
-test('exactly the commands that a sharded database rejects are recorded as failing, through any node', async () => {
+test('an unsharded database records exactly those commands that would fail if it were sharded', async () => {
   const world = await startRingWithBothLayouts();
   for (const member of world.members) {
     for (const [verdict, ...commands] of CASES) {
@@ -72,7 +72,7 @@ test('exactly the commands that a sharded database rejects are recorded as faili
   assert.equal(world.members[0]?.running.node.uses.of(SHARDED).verdict, 'safe');
 });
 
-test('recorded cross-slot uses survive power and disk loss, and CLEARUSES reaches a down member', async () => {
+test('the record of cross-slot commands survives crashes, and CLEARUSES also clears it on a down member', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, a2, a3] = world.members as [SimMember, SimMember, SimMember];
   await runPipeline(world, a1, UNSHARDED, 'RENAME a b');
@@ -91,7 +91,7 @@ test('recorded cross-slot uses survive power and disk loss, and CLEARUSES reache
   await agreeOn(world, 'safe');
 });
 
-test('a cross-slot MGET does not prevent automatic sharding, but a missing majority does', async () => {
+test('sharding is judged safe after a cross-slot MGET, but unsafe while a majority of members is down', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, ...others] = world.members as [SimMember, SimMember, SimMember];
   await runPipeline(world, a1, UNSHARDED, 'MGET a b');

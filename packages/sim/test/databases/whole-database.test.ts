@@ -96,7 +96,7 @@ test('the next leader finishes a FLUSHDB whose leader has crashed', async () => 
   assert.deepEqual(flusher.received.slice(1), ['OK', 0]);
 });
 
-test('DBSIZE answers BUSY during a long script, instead of scanning across its commit', async () => {
+test('DBSIZE fails with BUSY while a long script is running in the same database', async () => {
   const world = await startRingWithBothLayouts(['script-runs-long']);
   const [a1, a2] = world.members as [SimMember, SimMember];
   send(a1, UNSHARDED, [['EVAL', "while true do redis.call('GET', 'a') end", '0']]);
@@ -104,7 +104,7 @@ test('DBSIZE answers BUSY during a long script, instead of scanning across its c
   assert.match((await runPipeline(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
 });
 
-test('EXEC is aborted if a queued FLUSHDB can no longer run at the leader', async (t) => {
+test('EXEC is aborted and writes nothing if a member stops supporting a FLUSHDB that was already queued', async (t) => {
   const world = await startRingWithBothLayouts();
   const [a1] = world.members as [SimMember];
   await runPipeline(world, a1, UNSHARDED, 'SET old 1');

@@ -54,7 +54,7 @@ test('an unreachable member prevents the purging of a tombstone, even if it is n
   assert.ok((await recordsAfter(cluster, 8000)) < 3);
 });
 
-test('compaction on a replica does not drop an expired value, so the key counts stay equal', async () => {
+test("compaction keeps an expired value that the leader has not deleted, so replicas' key counts stay equal", async () => {
   const cluster = await ringWithTombstone('expired', 3, 0);
   // Disable background expiry. The expired value then stays, as it does while the leader cannot confirm the time.
   for (const { running } of cluster.world.members) running.router.expire = () => 'done';

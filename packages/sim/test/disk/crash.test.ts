@@ -60,7 +60,7 @@ test('a crash before, during or after a write leaves none, some or all of its by
   assert.ok(lengths.during.size > 20, `${lengths.during.size} different lengths`);
 });
 
-test('a crash before, during or after a sync makes none, some or all of the sectors durable', () => {
+test('a crash before a sync persists none of its sectors, one during it some, and one after it all', () => {
   const kept = { before: new Set<number>(), during: new Set<number>(), after: new Set<number>() };
   for (const moment of CRASH_MOMENTS) {
     for (let seed = 0; seed < 40; seed++) {
@@ -147,7 +147,7 @@ test('after a crash, asynchronous calls never settle, and `alive` rejects with t
   assert.deepEqual(distinctBytes(contents(disk.restart('kept'), 'a')), [1]);
 });
 
-test('an armed crash also fires inside an asynchronous call', async () => {
+test('a scheduled crash also occurs inside an asynchronous disk call', async () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filledBytes(10, 1));
   disk.armCrash({ operation: disk.operations + 2, moment: 'after' });

@@ -82,7 +82,7 @@ function run(disk: SimDisk, model: DiskModel, files: Map<string, DiskFile>, each
   }
 }
 
-test('synced bytes, lengths and names survive every crash, and nothing is invented', () => {
+test('synced data, file sizes and names survive every crash, and no unwritten data appears', () => {
   fc.assert(
     fc.property(
       fc.array(step, { minLength: 5, maxLength: 40 }),

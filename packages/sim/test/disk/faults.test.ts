@@ -252,7 +252,7 @@ test('concurrent asynchronous writes take effect in any order', async () => {
   assert.equal(orders.size, 6);
 });
 
-test('an asynchronous sync persists all earlier writes, but only sometimes concurrent ones', async () => {
+test('an asynchronous sync persists all earlier writes, and may or may not persist concurrent ones', async () => {
   let notMore = 0;
   for (let seed = 0; seed < 60; seed++) {
     const disk = makeDisk(seed, { faults: { laterMs: [5, 6] } });

@@ -23,7 +23,7 @@ function overwritten(): SimDisk {
   return disk;
 }
 
-test('a crash in mode kept loses nothing', () => {
+test('a crash in loss mode "kept" preserves all unsynced data and new files', () => {
   const disk = overwritten();
   disk.create('b');
   for (const restarted of outcomes(disk, 'kept', (each) => each, 20)) {
@@ -33,7 +33,7 @@ test('a crash in mode kept loses nothing', () => {
   }
 });
 
-test('a crash in mode dropped loses all unsynced data and names', () => {
+test('a crash in loss mode "dropped" loses all unsynced data and new files', () => {
   const disk = overwritten();
   disk.create('b');
   for (const restarted of outcomes(disk, 'dropped', (each) => each, 20)) {
@@ -42,7 +42,7 @@ test('a crash in mode dropped loses all unsynced data and names', () => {
   }
 });
 
-test('a crash in mode random keeps or loses each unsynced sector independently', () => {
+test('a crash in loss mode "random" keeps or loses each unsynced sector independently', () => {
   const sectorsKept = new Set<string>();
   for (const bytes of outcomes(overwritten(), 'random', (each) => contents(each, 'a'))) {
     sectorsKept.add(Array.from({ length: 10 }, (_, i) => (bytes[i * SECTOR] === 2 ? 'x' : '.')).join(''));
@@ -54,7 +54,7 @@ test('a crash in mode random keeps or loses each unsynced sector independently',
   );
 });
 
-test('a crash in mode random tears some sectors', () => {
+test('a crash in loss mode "random" leaves some unsynced sectors partly written', () => {
   let torn = 0;
   for (const bytes of outcomes(overwritten(), 'random', (each) => contents(each, 'a'))) {
     for (let i = 0; i < 10; i++) if (distinctBytes(bytes.subarray(i * SECTOR, (i + 1) * SECTOR)).length > 1) torn++;
@@ -62,7 +62,7 @@ test('a crash in mode random tears some sectors', () => {
   assert.ok(torn > 50, `${torn} torn sectors`);
 });
 
-test('a crash in mode random leaves any earlier file size, with zeros in place of lost bytes', () => {
+test('a crash in loss mode "random" can leave any size that a file had since its sync, with lost bytes zeroed', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filledBytes(SECTOR, 1));
   for (let i = 1; i < 6; i++) writeFully(file, filledBytes(SECTOR, 3), i * SECTOR);
@@ -80,7 +80,7 @@ test('a crash in mode random leaves any earlier file size, with zeros in place o
   }
 });
 
-test('a crash in mode torn-last loses only the end of the last write', () => {
+test('a crash in loss mode "torn-last" loses only the end of the last write', () => {
   const disk = overwritten();
   const lengths = new Set<number>();
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'))) {
@@ -95,7 +95,7 @@ test('a crash in mode torn-last loses only the end of the last write', () => {
   assert.ok(lengths.size > 50);
 });
 
-test('a crash in mode torn-last keeps the old bytes after the tear in an overwrite', () => {
+test('a crash in loss mode "torn-last" leaves the old bytes where the end of an overwrite was lost', () => {
   const disk = makeDisk();
   writeFully(durableFile(disk, 'a', filledBytes(1000, 1)), filledBytes(300, 2), 100);
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'), 50)) {
@@ -104,7 +104,7 @@ test('a crash in mode torn-last keeps the old bytes after the tear in an overwri
   }
 });
 
-test('a crash in mode torn-last does not tear synced data', () => {
+test('a crash in loss mode "torn-last" keeps the whole last write if it was synced', () => {
   const disk = makeDisk();
   const file = durableFile(disk, 'a', filledBytes(700, 1));
   writeFully(file, filledBytes(700, 2), 700);
@@ -112,7 +112,7 @@ test('a crash in mode torn-last does not tear synced data', () => {
   for (const bytes of outcomes(disk, 'torn-last', (each) => contents(each, 'a'), 50)) assert.equal(bytes.length, 1400);
 });
 
-test('a crash in mode directories-lost keeps any subset of the unsynced directory changes', () => {
+test('a crash in loss mode "directories-lost" can keep any subset of the unsynced directory changes', () => {
   const disk = makeDisk();
   durableFile(disk, 'old', filledBytes(1, 1));
   for (const name of ['x', 'y', 'z']) {
@@ -164,7 +164,7 @@ test('a rename between directories is durable only after both have been synced',
   assert.deepEqual(new SimImage(both).names(), ['b/f']);
 });
 
-test('an asynchronous directory sync persists all earlier changes, but only sometimes later ones', async () => {
+test('an asynchronous directory sync persists all earlier changes, and may or may not persist later ones', async () => {
   const late = new Set<string>();
   for (let seed = 0; seed < 20; seed++) {
     const disk = makeDisk(seed);

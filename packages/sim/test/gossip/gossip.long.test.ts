@@ -26,7 +26,7 @@ test('all nodes detect a crash within 5 s, and gossip traffic per node is equal 
   assert.ok(large.bytesPerSecond < 1.1 * small.bytesPerSecond);
 });
 
-test('5 % message loss causes no suspicion, and a member that stalls 2 s in 10 is not marked down', () => {
+test('no member is suspected at 5 % message loss, or marked down for stalling 2 s out of every 10', () => {
   for (const nodes of [3, 30]) {
     assert.deepEqual(measureFalseAlarms(nodes, 1, 30_000, false), { suspected: 0, down: 0 });
     assert.equal(measureFalseAlarms(nodes, 1, 30_000, true).down, 0);
@@ -39,7 +39,7 @@ test('when a quarter of the nodes crash at once, each survivor sends under 60 me
   assert.equal(falselyDown, 0);
 });
 
-test('indirect probes keep a member alive that only one of its watchers cannot reach', () => {
+test('indirect probes prevent a member from being suspected when only one node cannot reach it', () => {
   const { world, changes } = warmWorld(60);
   const pinged = new Map<number, number>();
   let reports = 0;

@@ -26,7 +26,7 @@ function tap(t: TestContext): string[] {
   return sent;
 }
 
-test('a killed leader is replaced long before gossip marks it down, and is alive again when it starts', async () => {
+test('writes fail over before gossip marks a killed node down, and it is marked alive after its restart', async () => {
   const cluster = await startRing('killed');
   cluster.sim('a1').crash('process');
   await writeAll(cluster, 'a2', 'b');
@@ -39,7 +39,7 @@ test('a killed leader is replaced long before gossip marks it down, and is alive
   await cluster.until(() => healthOf(cluster, 'a2', 'a1') === 'alive', 1000);
 });
 
-test('a member that only one node cannot reach is down for that node, but stays alive in gossip', async () => {
+test('if only the link between two nodes is cut, they see the disconnection, but gossip keeps both alive', async () => {
   const cluster = await startRing('one link');
   cluster.world.network.cut([cluster.sim('a1').host], [cluster.sim('a2').host]);
   await cluster.until(() => cluster.node('a1').peers.isDown(2), 1100);

@@ -34,7 +34,7 @@ async function afterLateArrival(): Promise<readonly string[]> {
   return valuesOf(await cluster.read(asked, 'k', 'strict'));
 }
 
-test('a forwarded write that arrives after it was acknowledged as a hint overwrites no later write', async (t) => {
+test('a delayed forwarded write, already acknowledged through hinted handoff, overwrites no later write', async (t) => {
   assert.deepEqual(await afterLateArrival(), ['later']);
   const execute = Reflect.get(LeaderExecutor.prototype, 'execute');
   t.mock.method(

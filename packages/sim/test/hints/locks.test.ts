@@ -12,7 +12,7 @@ const page = readFileSync(new URL('../../../../docs/using/locks-and-counters.md'
 /** The rows of the page's table: the level of the `DEL`, its reply, and what becomes of the lock. */
 const rows = [...page.matchAll(/^\| `(\w+)`[^|]* \| `(0|UNAVAILABLE)` \| (deleted|kept) \|$/gm)];
 
-test('the documentation lists a DEL on the minority side at the levels one, quorum and strict', () => {
+test('the documented table for releasing a lock on an isolated node covers ONE, QUORUM and STRICT', () => {
   assert.deepEqual(
     rows.map(([, level]) => level),
     ['one', 'quorum', 'strict'],
@@ -20,7 +20,7 @@ test('the documentation lists a DEL on the minority side at the levels one, quor
 });
 
 for (const [, level = '', reply, fate] of rows) {
-  test(`a DEL at ${level} on the minority side answers ${reply}, and the lock of the majority is ${fate}`, async () => {
+  test(`an isolated node answers ${reply} to a DEL of a lock at level ${level}, and after healing it is ${fate}`, async () => {
     const cluster = await TestCluster.start({ seed: 'locks', members: nodesInDc('a', 3), replicaCount: 3 });
     await cluster.write('a1', 'other', 'v', 'all');
     const cut = cluster.cutOff('a3');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { isFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
-test('a write at local_quorum survives one lost disk, and is readable once its other holder is back', async () => {
+test('a hinted write at local_quorum survives a lost disk, once the other node that stored it is back', async () => {
   const cluster = await TestCluster.start({
     seed: 'local fill',
     members: [...nodesInDc('a', 3), ...nodesInDc('b', 3)],
@@ -35,7 +35,7 @@ for (const [name, aheadMs, restarts] of [
   ['a clock two hours ahead', 7_200_000, 0],
   ['fifteen recent restarts', 0, 15],
 ] as const) {
-  test(`a hint supersedes an older write that its replicas lack, from a node with ${name}`, async () => {
+  test(`a hinted write wins over an older write that it never saw, made by a node with ${name}`, async () => {
     const cluster = await TestCluster.start({ seed: 'stamps', members: nodesInDc('a', 3), replicaCount: 3 });
     const { world } = cluster;
     const ahead = cluster.sim('a1');

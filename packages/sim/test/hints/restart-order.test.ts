@@ -12,7 +12,7 @@ const CASES = [
 ] as const;
 
 for (const { restarts, gapMs } of CASES) {
-  test(`a write ${gapMs} ms later on the minority side wins after a member was killed (${restarts}x)`, async () => {
+  test(`a write on an isolated node wins over one made ${gapMs} ms earlier by a node restarted ${restarts}x`, async () => {
     const cluster = await startRing(`order killed ${restarts} ${gapMs}`);
     const cut = cluster.cutOff('a3');
     await cluster.world.pass(3000);

@@ -31,7 +31,7 @@ function holdersOf({ world }: TestCluster): string[] {
   return world.members.filter(({ member }) => (member?.leaders.hintCount ?? 0) > 0).map(({ id }) => id);
 }
 
-test('a write at quorum with one replica up is also stored on a stand-in, and survives a lost disk', async () => {
+test('with one replica up, a QUORUM write is also stored on a non-replica, and survives a lost disk', async () => {
   const { cluster, replicas } = await ringWithout(2);
   const last = replicas[2] as string;
   assert.equal((await cluster.write(last, KEY, 'v', 'quorum')).outcome, 'applied');
@@ -42,7 +42,7 @@ test('a write at quorum with one replica up is also stored on a stand-in, and su
   assert.deepEqual(valuesOf(await cluster.read(last, KEY, 'strict')), ['v']);
 });
 
-test('with all replicas down, a write through any stand-in is readable through any other', async () => {
+test('with all replicas down, a QUORUM write through one non-replica is readable through the others', async () => {
   const { cluster, others } = await ringWithout(3);
   for (const writer of others) {
     assert.equal((await cluster.write(writer, KEY, writer, 'quorum')).outcome, 'applied');
@@ -61,7 +61,7 @@ test('reads through a node that is not a replica create no hints there', async (
   assert.deepEqual(holdersOf(cluster), []);
 });
 
-test('a write at level one with all replicas down is stored only on the coordinator', async () => {
+test('with all replicas down, a write at consistency level ONE is stored only on the node that received it', async () => {
   const { cluster, others } = await ringWithout(3);
   await cluster.write(others[2] as string, KEY, 'v', 'one');
   assert.deepEqual(holdersOf(cluster), [others[2]]);

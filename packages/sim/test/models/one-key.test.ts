@@ -26,6 +26,6 @@ test('replicating only the newest sibling loses an acknowledged write', () => {
   assert.notEqual(firstLoss({ deltas: true }), -1);
 });
 
-test('a replica that keeps its old stamp interval after data loss loses an acknowledged write', () => {
+test("the model loses an acknowledged write if a replica's version vector still claims writes that it lost", () => {
   assert.notEqual(firstLoss({ keepFloor: true }), -1);
 });

@@ -52,7 +52,7 @@ function totalKeyCount(world: ClusterWorld): number {
   return world.members.reduce((sum, member) => sum + keyCount(member), 0);
 }
 
-test('the pending deletion of a moved partition does not affect a database that was unsharded since', async () => {
+test('a delayed cleanup of a moved partition deletes no keys of a database that was unsharded meanwhile', async () => {
   const world = await newRing();
   let resume = (): void => {};
   const ended = new Promise<void>((resolve) => (resume = resolve));
@@ -69,7 +69,7 @@ test('the pending deletion of a moved partition does not affect a database that 
   assert.equal(totalKeyCount(world), 3 * KEYS.length);
 });
 
-test('a catch-up in progress omits a database that unsharding has moved out of the partition', async () => {
+test("a follower's catch-up stops copying a database once unsharding has moved it to another partition", async () => {
   const world = await newRing();
   const { leaders } = (world.members[0] as SimMember).running;
   const ranges = leaders.partitions.rangesOf(0);
@@ -84,7 +84,7 @@ test('a catch-up in progress omits a database that unsharding has moved out of t
   assert.deepEqual(await covered(), [0, pageBucketOf(0)]);
 });
 
-test('unsharding keeps the database closed while a member has a partly received partition', async () => {
+test('a database that is being unsharded stays unavailable while a member is still receiving a partition', async () => {
   const world = await newRing();
   let isCopying = true;
   const get = (): boolean => isCopying && layoutOf(world.topology, DB) === 'unsharded';
@@ -111,7 +111,7 @@ async function startOutdated(world: ClusterWorld): Promise<{ outdated: SimMember
   return { outdated, cut };
 }
 
-test('a disk from before a sharding drops its stale keys, even if it crashes on learning of it', async () => {
+test('a member on a disk image from before sharding drops its stale keys, even if it crashes midway', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   // The member stores the new topology, but never gets as far as applying it.
@@ -128,7 +128,7 @@ test('a disk from before a sharding drops its stale keys, even if it crashes on 
   assert.equal(outdated.running.node.engine.state(STATE_HAS_STRAY_KEYS), 0);
 });
 
-test('a member with a disk from before a sharding drops stale keys and delivers its hinted MSET', async () => {
+test('a member on a disk image from before sharding drops stale keys, but keeps an MSET accepted in isolation', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);

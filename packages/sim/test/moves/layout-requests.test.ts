@@ -81,7 +81,7 @@ test('blocked clients, watches, scans and expiries keep working through unshardi
   }
 });
 
-test('another voter completes an unsharding whose initiator crashed, once that member is back', async () => {
+test('an unsharding whose initiator crashes stays pending, and completes when that member is back', async () => {
   const world = await filledRing(3);
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
   await until(
@@ -119,7 +119,7 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
   assert.match(await ask(world, (api) => api.cancel([0])), /is sharded already: undo that with torc db unshard 0/);
 });
 
-test('a member of release 0.2 prevents unsharding, and the topology keeps its format', async () => {
+test('unsharding is refused, leaving the topology unchanged, while a member runs release 0.2', async () => {
   const world = await filledRing(3, ['layout-changes']);
   assert.match(await ask(world, (api) => api.setLayout([0], 'unsharded')), /a2 runs a release .*upgrade every member/);
   assert.deepEqual([world.topology.formatNumber, layoutRequestsOf(world.topology)], [2, []]);

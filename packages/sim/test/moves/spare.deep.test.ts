@@ -71,7 +71,7 @@ class Ring {
 }
 
 describe('a spare member', () => {
-  it('takes over replicas after a minute, so that writes survive a second crash, and returns them', async () => {
+  it("takes over a dead node's replicas after a minute, and hands them back when the node returns", async () => {
     const ring = await Ring.start('minute', 4, 60_000);
     const { cluster } = ring;
     const before = ring.replicas;
@@ -150,7 +150,7 @@ describe('a spare member', () => {
   };
   for (const way of ['out', 'home'] as const) {
     for (const [step, isReached] of Object.entries(STEPS)) {
-      it(`completes ${way === 'out' ? 'a takeover' : 'a return'} if power fails once a replica is ${step}`, async () => {
+      it(`finishes ${way === 'out' ? 'taking over' : 'handing back'} replicas despite a power failure once one is ${step}`, async () => {
         // a1 is the leader for topology changes. Each of the other nodes sends one partition and receives another.
         for (const victim of way === 'out' ? ['a1', 'a2', 'a3', 'a4'] : ['a1', 'a2', 'a3', 'a5']) {
           const ring = await Ring.start(`${way} ${step} ${victim}`, 5);

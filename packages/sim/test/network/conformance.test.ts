@@ -6,8 +6,8 @@ import { createTransportFixture } from './fixtures.ts';
 const CRUEL_SEEDS = 8;
 
 for (const each of TRANSPORT_CASES) {
-  test(`transport: ${each.name}`, () => each.run(async () => createTransportFixture(1)));
-  test(`transport on an unreliable network: ${each.name}`, async () => {
+  test(`the simulated transport meets the contract: ${each.name}`, () => each.run(async () => createTransportFixture(1)));
+  test(`the simulated transport meets the contract on an unreliable network: ${each.name}`, async () => {
     for (let seed = 1; seed <= CRUEL_SEEDS; seed++) {
       try {
         await each.run(async () => createTransportFixture(seed, { isCruel: true }));

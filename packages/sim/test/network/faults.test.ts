@@ -160,7 +160,7 @@ test('a restarted process presents its new boot counter, and its old connections
   assert.deepEqual(world.log, ['a closed reset', 'b< opened', 'a opened', 'b< got new']);
 });
 
-test('resetting bulk connections spares urgent ones, and loses a random part of the messages in flight', async () => {
+test('resetting bulk-transfer connections loses some messages in flight, but leaves urgent connections open', async () => {
   const arrived = new Set<number>();
   for (let seed = 1; seed <= 12; seed++) {
     const world = new TestNetwork(['a', 'b'], { seed, settings: { packetBytes: 256 } });
@@ -181,7 +181,7 @@ test('resetting bulk connections spares urgent ones, and loses a random part of 
   assert.ok(Math.max(...arrived) < 200, 'some were lost');
 });
 
-test('one end of a half-open connection sees the reset at once, the other later or when it sends', async () => {
+test('after a half-open reset, one end notices at once, and the other only when it sends or times out', async () => {
   const cruelty = { ...RELIABLE_NETWORK.cruelty, halfOpen: 1 };
   const gaps: number[] = [];
   for (let seed = 1; seed <= 8; seed++) {

@@ -53,7 +53,7 @@ test('pub/sub is refused until the last member is upgraded, also while that memb
   assert.equal(await ask(ring, first, 'PUBLISH a b'), '1');
 });
 
-test('a restarted node learns the subscriber counts and the event classes, and a dead one is not counted', async () => {
+test("PUBLISH ignores a dead node's subscribers, and a restarted node relearns subscribers and event settings", async () => {
   const ring = newRing();
   const [first, second, third] = ring.nodes;
   await ring.world.start();

@@ -38,7 +38,7 @@ async function repaired(cluster: TestCluster, ...ids: readonly string[]): Promis
 
 for (const replicaCount of [3, 2]) {
   for (const asked of ['the leader', 'a follower']) {
-    test(`with ${replicaCount} replicas and a corrupt leader, a client of ${asked} reads from the next leader`, async () => {
+    test(`if the leader of ${replicaCount} replicas is corrupt, a read sent to ${asked} is served by a new leader`, async () => {
       const cluster = await startRing('leader', { replicaCount });
       const [leader = '', follower = ''] = cluster.replicas(KEY);
       await corruptBlocks(cluster, leader, rangeOfKey(KEY));
@@ -51,7 +51,7 @@ for (const replicaCount of [3, 2]) {
   }
 }
 
-test('a follower accepts a write over a corrupt record, and is rebuilt while the first voter is down', async () => {
+test('a follower with a corrupt record still applies writes, and is rebuilt even while another member is down', async () => {
   const cluster = await startRing('follower');
   cluster.sim('a1').crash('process');
   await assertAllKeysRead(cluster, 'a2', 'a');
@@ -66,7 +66,7 @@ test('a follower accepts a write over a corrupt record, and is rebuilt while the
   await writeAll(cluster, 'a2', 'b');
 });
 
-test('reads at level one on a corrupt follower keep returning the value while it is rebuilt', async () => {
+test('reads at consistency level ONE on a corrupt follower return the right value during its rebuild', async () => {
   const cluster = await startRing('one');
   const follower = cluster.replicas(KEY)[1] as string;
   await corruptBlocks(cluster, follower, rangeOfKey(KEY));
@@ -106,7 +106,7 @@ test('a corrupt replica does not vote for a candidate that lacks writes which it
   await assertAllKeysRead(cluster, away, 'b');
 });
 
-test('a leader that finds corruption while it rebuilds a lost disk is repaired, as is that disk', async () => {
+test('if a leader finds its own data corrupt while rebuilding a follower, both end up repaired', async () => {
   const cluster = await startRing('page', { partitionBits: 0 });
   const [leader = '', , lost = ''] = cluster.replicas(KEY);
   await corruptBlocks(cluster, leader, rangeOfKey(KEY));

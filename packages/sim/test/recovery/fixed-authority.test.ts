@@ -32,7 +32,7 @@ function numbersAt(cluster: TestCluster, id: string): number[] {
   return cluster.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test('the fixed authority lets lost disks be rebuilt, and later hands the topology to the voters', async (t) => {
+test('a ring whose topology one fixed node decides rebuilds lost disks, and later switches to majority voting', async (t) => {
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
     await restart(cluster, id);
@@ -56,7 +56,7 @@ test('the fixed authority lets lost disks be rebuilt, and later hands the topolo
   await assertAllKeysRead(cluster, 'a1', 'a');
 });
 
-test('the voters do not change the topology while the fixed authority is down', async (t) => {
+test('the topology does not change while the one node that is authorised to change it is down', async (t) => {
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'authority down', 5);
   const { epoch } = cluster.node('a2').ring;
   cluster.sim('a1').crash('process');
@@ -69,7 +69,7 @@ test('the voters do not change the topology while the fixed authority is down', 
   assertStored(cluster, 'a5', 'a');
 });
 
-test('an operator can replace a fixed authority that is permanently down', async (t) => {
+test('an operator can recover a ring whose only topology-deciding node is permanently down', async (t) => {
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'authority gone');
   cluster.sim('a1').crash('process');
   allowHandOver();
@@ -80,7 +80,7 @@ test('an operator can replace a fixed authority that is permanently down', async
   await assertAllKeysRead(cluster, 'a3', 'a');
 });
 
-test('a fixed authority that lost its disk waits for the only member that knows of its hand-over', async (t) => {
+test('after a disk loss, the former topology authority waits for the only member that knows voters took over', async (t) => {
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'half handed over', 5);
   const { epoch } = cluster.node('a1').ring;
   let cut: { heal(): void } | undefined;
@@ -98,7 +98,7 @@ test('a fixed authority that lost its disk waits for the only member that knows 
   assert.deepEqual(agreeing(cluster), FIVE);
 });
 
-test('a fixed authority that lost its disk does not reuse placement numbers that only it knew', async (t) => {
+test('after a disk loss, the node that decides the topology reuses no placement version that it had issued', async (t) => {
   const { cluster } = await ringWithAuthority(t, 'twice');
   const { epoch } = cluster.node('a1').ring;
   let cut: { heal(): void } | undefined;

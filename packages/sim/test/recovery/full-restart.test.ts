@@ -81,7 +81,7 @@ test('a node that stopped before the last writes receives them after a restart o
   assertStored(cluster, 'a3', 'b');
 });
 
-test('state saved at an earlier clean stop does not hide later writes from a lagging replica', async () => {
+test('a lagging replica catches up after all nodes crash, despite stale state from an earlier clean stop', async () => {
   const cluster = await startRing('outdated note');
   await stop(cluster, ...ALL);
   await startAll(cluster);

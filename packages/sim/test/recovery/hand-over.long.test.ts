@@ -103,7 +103,7 @@ test('leadership returns to a preferred replica in batches of 64 partitions', as
 });
 
 for (const moment of ['handOver', 'stepDown'] as const) {
-  test(`a successor that crashes at ${moment} of a leadership transfer delays requests under 1 s`, async (t) => {
+  test(`if the new leader crashes during a leadership transfer (${moment}), no request waits a second`, async (t) => {
     const cluster = await startRing(moment, { partitionBits: 0 });
     const [preferred = '', ...others] = cluster.replicas('key-0');
     await stopMs(cluster, preferred);

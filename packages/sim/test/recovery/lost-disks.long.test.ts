@@ -34,7 +34,7 @@ async function writeWithoutA1(cluster: TestCluster): Promise<DiskImage> {
   return copy;
 }
 
-test('a lost disk is rebuilt with one increment of the placement numbers, and no request fails', async () => {
+test("rebuilding a lost disk fails no request, and raises each partition's placement version only once", async () => {
   const cluster = await startRing('lost');
   const before = numbersAt(cluster, 'a1');
   cluster.sim('a3').loseDisk();
@@ -77,7 +77,7 @@ for (const how of ['lost', 'an old copy']) {
   });
 }
 
-test('a node that starts isolated on an outdated disk is detected before it votes', async () => {
+test('a node that starts isolated on an old disk image is found to be stale before it can vote', async () => {
   const cluster = await startRing('late', ONE_VOTER);
   const copy = await writeWithoutA1(cluster);
   cluster.sim('a2').crash('process');
@@ -94,7 +94,7 @@ test('a node that starts isolated on an outdated disk is detected before it vote
   await assertAllKeysRead(cluster, 'a3', 'b');
 });
 
-test('a node with an outdated disk stays untrusted after a crash at any step of discarding its state', async () => {
+test('a node on an old disk image never counts as up to date, wherever it crashes while discarding its state', async () => {
   const cluster = await startRing('half-way', { ...ONE_VOTER, partitionBits: 0 });
   const copy = await writeWithoutA1(cluster);
   cluster.sim('a2').crash('process');
@@ -167,7 +167,7 @@ for (const [beforeHours, afterHours] of [
   [2, 0],
   [0, -2],
 ] as const) {
-  test(`a write after a lost disk wins, with clocks off by ${beforeHours} and then ${afterHours} hours`, async () => {
+  test(`a node's write after a disk loss beats its older one, with clock skew ${beforeHours} h, then ${afterHours} h`, async () => {
     const cluster = await startRing('stamps');
     cluster.sim('a3').clock.jumpWall(beforeHours * 3_600_000);
     await writeAll(cluster, 'a3', 'old');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
-test('a leader spreads the start of a rebuild over many event-loop turns', async (t) => {
+test('a leader that rebuilds a follower takes at most four partition snapshots per event-loop turn', async (t) => {
   const cluster = await TestCluster.start({
     seed: 'transfer turns',
     members: nodesInDc('a', 3),

@@ -42,7 +42,7 @@ for (const nodes of [4, 5]) {
   });
 }
 
-test('an idle ring and an empty topology change write no cluster state file', async (t) => {
+test('no cluster state file is written while a ring is idle, or for a topology change that changes nothing', async (t) => {
   const cluster = await startRing('idle');
   const created = cluster.world.members.map(({ disk }) => t.mock.method(disk, 'create'));
   await cluster.world.pass(10_000);
@@ -86,7 +86,7 @@ test('a proposal that a majority accepted survives a crash of its proposer and o
   assert.deepEqual(texts, ['a1: a1 has weight 7', 'a2: a1 has weight 8']);
 });
 
-test('a sole voter that loses its disk does not reuse the epochs that only it knew', async () => {
+test('after the only topology voter loses its disk, it skips ahead so that no topology epoch is reused', async () => {
   const cluster = await startRing('only voter', { nodes: 2, replicaCount: 2 });
   const { epoch } = cluster.node('a1').ring;
   cluster.sim('a2').crash('process');

@@ -33,7 +33,7 @@ test('replication on real storage engines loses no acknowledged write in crashes
     assert.ok((counts.get(name) ?? 0) > 0, `${name}: a run that never had it has not tested it`);
 });
 
-test('engines with data of a leaderless release lose no write that a majority had stored', async () => {
+test('upgrading data from a release without leaders loses no write that a majority had stored', async () => {
   let gathered = 0;
   for (let seed = 1; seed <= 2 * SEEDS; seed += 1) {
     const { violations, counts } = await runReplicationOnEngines({

@@ -9,7 +9,7 @@ function placement(number: number, ...nodes: readonly number[]): Placement {
   return { number, replicas: nodes.map((node) => ({ node, counts: true })) };
 }
 
-test('a leader that is removed from a partition loses its lease there, although it still leads others', () => {
+test('a leader that is removed from one partition does not block its election by leading other partitions', () => {
   const ring = new Transcript();
   const [leader, ...followers] = ring.nodes;
   assert.ok(leader !== undefined);
@@ -26,7 +26,7 @@ test('a leader that is removed from a partition loses its lease there, although 
 });
 
 for (const lateMs of [5, 60, 90]) {
-  test(`a leader serves again once its followers learn of the new placement, ${lateMs} ms after it`, () => {
+  test(`a leader resumes serving when its followers learn of a placement change ${lateMs} ms after it did`, () => {
     const ring = new Transcript();
     const [leader, ...followers] = ring.nodes;
     assert.ok(leader !== undefined);

@@ -30,7 +30,7 @@ test('replication stays linearizable under random crashes, partitions, pauses, l
   for (const name of rare) assert.ok((counts.get(name) ?? 0) > 0, `${name}: a run that never had it has not tested it`);
 });
 
-test('a partition with a single replica elects it, and commits without followers', () => {
+test("a partition's only replica elects itself leader, and commits without followers", () => {
   let answered = 0;
   for (let seed = 1; seed <= 10; seed += 1) {
     const { violations, counts } = new ReplicationRun({ seed, nodes: 1, replicaCount: 1, steps: 1000 }).run();

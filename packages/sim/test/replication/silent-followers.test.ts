@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { rangeOf } from '@torc/cluster/replication/changes';
 import { Transcript } from './transcript.ts';
 
-test('a leader without followers steps down after a write, even if no client waits for that write', () => {
+test('a leader whose followers are dead steps down after a write, even if no client waits for that write', () => {
   const ring = new Transcript();
   ring.pass(130);
   ring.run(0, 'a', { kind: 'write', value: '1' });
@@ -20,7 +20,7 @@ test('a leader without followers steps down after a write, even if no client wai
   assert.equal(leader.leadership.takeAbandoned(), true);
 });
 
-test('a timer tick does not commit an unsent append to which a write is added later', () => {
+test('a write that joins a pending append after a timer tick is not committed before a follower has it', () => {
   const ring = new Transcript();
   ring.pass(150);
   const leader = ring.nodes[0] ?? assert.fail();
@@ -47,7 +47,7 @@ test('after a stall, a leader gives its followers the full timeout to acknowledg
   assert.equal(leadership.takeAbandoned(), true);
 });
 
-test('a write is not attributed to an unresponsive follower when the follower that has it disconnects', () => {
+test('when the only follower with a write disconnects, the leader counts only itself as storing that write', () => {
   const ring = new Transcript();
   ring.pass(150);
   const { leadership, store } = ring.nodes[0] ?? assert.fail();

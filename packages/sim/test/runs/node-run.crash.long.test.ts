@@ -74,7 +74,7 @@ test('a crash at any disk operation, in any loss mode, violates neither durabili
   for (const where of ['flush', 'compact', 'manifest', 'log', 'start']) assert.ok(struck.has(where), where);
 });
 
-test(`${HARSH_RUNS} random runs with disk faults have no violation, and reach every rare branch`, async () => {
+test(`${HARSH_RUNS} random simulations with disk faults violate no invariant, and cover the listed rare code paths`, async () => {
   const reached = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + HARSH_RUNS; seed += 1) {
     const result = await harshRun(seed).catch((error: unknown) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runLuaScriptWorkload } from '../../src/workloads/lua-scripts.ts';
 
-test('a script runs once and keeps its reply through failovers, and a killed one leaves no write', async () => {
+test('across failovers a Lua script runs once and returns its reply, and a killed script writes nothing', async () => {
   const { violations, ran } = await runLuaScriptWorkload(1, []);
   assert.deepEqual(violations, []);
   assert.ok(ran > 100, `${ran} scripts ran`);

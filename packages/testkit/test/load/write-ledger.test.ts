@@ -100,7 +100,7 @@ describe('the write ledger accepts', () => {
     assert.equal(ledger.recover('k', 'b'), undefined);
   });
 
-  test('a later value after a read found no key, if an earlier delete explains that read', () => {
+  test('a later attempted value after a restart, although a read had seen the delete that preceded it', () => {
     const ledger = ledgerOf(['a', null, 'b', null], 1);
     assert.equal(ledger.observe('k', null, ledger.floorOf('k')), undefined);
     assert.equal(ledger.recover('k', 'b'), undefined);

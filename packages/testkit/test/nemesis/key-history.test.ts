@@ -87,7 +87,7 @@ describe('a read', () => {
     assert.equal(history.checkRead('a', history.mark(true))?.fault, 'stale');
   });
 
-  test('that misses a write acknowledged at level quorum is classified as `behind`, not `stale`', () => {
+  test('that misses a QUORUM write is classified as lagging (`behind`), not as a `stale` strict read', () => {
     const history = new KeyHistory('k');
     put(history, 'a', false);
     put(history, 'b', false);
@@ -97,7 +97,7 @@ describe('a read', () => {
 });
 
 describe('with faults that skew timestamps', () => {
-  test('writes through a leader must keep their order, but hinted writes may be reordered', () => {
+  test('the checker requires writes through a leader to stay in order, but lets hinted writes be reordered', () => {
     const history = new KeyHistory('k', true);
     put(history, 'a');
     history.acknowledged(history.sent(next(), 'b', false), next(), true);
@@ -110,7 +110,7 @@ describe('with faults that skew timestamps', () => {
     assert.equal(history.checkFinalValue('hint')?.fault, 'reordered');
   });
 
-  test("a key's only hinted write must survive, even after a delete that found nothing", () => {
+  test('the checker reports a lost hinted write even if a later delete found the key absent', () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     history.foundNothing(history.sent(next(), null, true), next());

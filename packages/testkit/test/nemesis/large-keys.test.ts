@@ -39,7 +39,7 @@ for (const [answer, allowed] of [
   [{ kind: 'rejected', code: 'UNAVAILABLE' }, [0]],
   [{ kind: 'unknown', code: 'UNKNOWN' }, [0, 1]],
 ] satisfies [CallResult, number[]][]) {
-  test(`the checker allows ${allowed.join(' or ')} runs of a script whose outcome is ${answer.kind}`, async () => {
+  test(`the checker accepts that a script ran ${allowed.join(' or ')} times if its outcome is ${answer.kind}`, async () => {
     const accepted: number[] = [];
     for (const runs of [0, 1, 2]) {
       const keys = new LargeKeys('t', SIZE);

@@ -9,7 +9,7 @@ import { Proxy, LinkDirection } from '../../src/nemesis/faults/proxy.ts';
 
 const LIMIT_MS = 30_000;
 
-test('a blocked direction delays data and the close until it is restored, while the other works', async (t) => {
+test('the proxy holds back data and EOF in a blocked direction until it is unblocked; the other one flows', async (t) => {
   const [own = 0, target = 0] = await freePorts(2);
   const [forth, back] = [new LinkDirection(), new LinkDirection()];
   const proxy = new Proxy({ own, target }, forth, back);

@@ -75,7 +75,7 @@ class Floor {
   }
 }
 
-test('the baseline answers a SET only after two nodes have synced it, and stores it on three', async () => {
+test('the minimal baseline cluster answers a SET only after two nodes synced it, and stores it on three', async () => {
   let heldBack = 0;
   for (let key = 0; key < 8; key += 1) {
     const floor = new Floor();
@@ -91,7 +91,7 @@ test('the baseline answers a SET only after two nodes have synced it, and stores
   assert.ok(heldBack > 0, 'no key had a leader that was cut off from both followers');
 });
 
-test('every GET is forwarded, and replies from several leaders arrive in the order of the commands', async () => {
+test('the minimal baseline cluster forwards every GET, and returns the replies in command order', async () => {
   const floor = new Floor();
   const pipeline = new Pipeline('GET', 40, VALUE_BYTES, false);
   floor.client.receive(pipeline.requestFor(Array.from({ length: 40 }, (_, key) => key)));

@@ -6,7 +6,7 @@
  * - `stall`: right after its next write to a data file, the process removes this file and suspends itself.
  * - `routes`: JSON that maps the peer ports of the other nodes to the proxy ports to connect to instead.
  *
- * It appends a line to `pauses` whenever the event loop was blocked for long (see `Pause` in `machine.ts`).
+ * It appends a line to `pauses` whenever the event loop was blocked for long (see `Pause`).
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
