@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { provenSkewMs, estimateClockOffset } from '../src/clock-offset.ts';
 
-test('the proven clock skew is the measured offset less half the round-trip time', () => {
+test('the lower bound on clock skew is the measured offset minus half the round-trip time', () => {
   const ahead = (roundTripMs: number, remoteMs: number): number =>
     provenSkewMs(estimateClockOffset({ askedMs: 10_000, answeredMs: 10_000 + roundTripMs, remoteMs }));
   assert.equal(ahead(2, 15_001), 4999);

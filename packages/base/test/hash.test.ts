@@ -73,7 +73,7 @@ test('XXH32 detects every change confined to one 4-byte word', () => {
   }
 });
 
-test('XXH3 gives the values of the reference library at both ends of each range of lengths', () => {
+test('XXH3 matches the reference library at the input lengths where the algorithm switches code paths', () => {
   const vectors: [length: number, hash: bigint][] = [
     [0, 0x2d06800538d394c2n],
     [1, 0xf0f28117d57ca107n],
@@ -154,7 +154,7 @@ function halfSipHash(rounds: [number, number], bytes: Uint8Array, k0: number, k1
   return (v1 ^ v3) >>> 0;
 }
 
-test('the reference used here gives the published HalfSipHash-2-4 vectors', () => {
+test('the HalfSipHash reference implementation in this test matches the published 2-4 test vectors', () => {
   // From the authors' vectors: key 00 01 .. 07, input 00 01 .. of growing length, 32-bit output, little-endian.
   const expected = [0x5b9f35a9, 0xb85a4727, 0x03a662fa, 0x04e7fe8a];
   expected.forEach((hash, length) => {

@@ -38,7 +38,7 @@ test('slots are those of Redis Cluster (redis-cli CLUSTER KEYSLOT)', () => {
   for (const [key, expected] of vectors) assert.equal(slot(key), expected, key);
 });
 
-test('the low 18 bits of a ring position come from hash32 of the tag, so keys with one tag share a position', () => {
+test('keys with the same hash tag share a ring position, whose low 18 bits come from hash32 of the tag', () => {
   const tag = ascii('user:1');
   const position = ringPositionOf(tag, 0, tag.length);
   assert.equal(position & 0x3ffff, hash32(tag, 0, tag.length, 0) >>> 14);

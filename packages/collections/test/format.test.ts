@@ -28,7 +28,7 @@ function spanOf(text: string): Span {
   return new Span(Buffer.from(text), 0, text.length);
 }
 
-test('a field map writes the example bytes in the format documentation', () => {
+test('the tree pages of a field-value map match the example bytes in the format documentation', () => {
   const store = new MemoryStore(TINY_TREE_SIZES, shapeOf(SET, 1));
   const set = (field: string, value: string): boolean =>
     store.run((collection) => new FieldMap(collection.tree(0)).set(spanOf(field), spanOf(value)));

@@ -142,7 +142,7 @@ describe('tree', () => {
     test(`a sorted tree with ${name} pages behaves like a sorted array`, () => {
       for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editSorted);
     });
-    test(`a tree without keys and with ${name} pages behaves like an array`, () => {
+    test(`a tree indexed by position, with ${name} pages, matches an array under random edits`, () => {
       for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editList);
     });
     test(`a field map with ${name} pages behaves like a map`, () => {
@@ -161,7 +161,7 @@ describe('tree', () => {
     store.check();
   });
 
-  test('a missing or outdated page raises a damage error instead of giving an empty result', () => {
+  test('reading a tree with a missing or outdated page throws DamagedCollectionError', () => {
     const store = new MemoryStore(TINY_TREE_SIZES);
     const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY_SPAN, span('abc')));
     for (let count = 0; count < 8; count += 1) push();
@@ -176,7 +176,7 @@ describe('tree', () => {
     assert.throws(() => store.check(), DamagedCollectionError);
   });
 
-  test('an outdated inner page raises a damage error, even if all its leaves match it', () => {
+  test('reading a tree throws DamagedCollectionError if an inner page and its leaves are all outdated', () => {
     const store = new MemoryStore(TINY_TREE_SIZES);
     for (let count = 0; count < 120; count += 1) {
       const old = new Map(store.pages);

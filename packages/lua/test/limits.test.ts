@@ -30,7 +30,7 @@ function belowFrames(count: number, action: () => void): void {
   else belowFrames(count - 1, action);
 }
 
-describe('the depth limit stops deep recursion, even below 1,500 host frames', () => {
+describe('the depth limit stops deep recursion, even with 1,500 JavaScript frames already on the stack', () => {
   for (const source of RECURSING_SCRIPTS) {
     it(source.slice(0, 100), () => belowFrames(1500, () => assertEndsAt('depth', source, {})));
   }
@@ -100,14 +100,14 @@ it('with heap measurement, garbage does not count against the memory limit, but 
   assert.deepEqual(evaluate(large, { maxMemoryBytes, measureHeap: () => 0 }, machine), []);
 });
 
-it('heap measurements stay rare when the live data is just below the memory limit', () => {
+it('a script that stays just below the memory limit does not trigger a heap measurement per allocation', () => {
   let count = 0;
   const measureHeap = (): number => ((count += 1), 990_000);
   evaluate('for i = 1, 1e4 do local s = ("a"):rep(976) end', { maxMemoryBytes: 1_000_000, measureHeap }, machine);
   assert.ok(count <= 80, `${count} measurements for ten times the limit`);
 });
 
-it('comparing a growing string with a constant does not charge its memory again after each append', () => {
+it('a loop that appends to a string and compares it with a constant stays within the memory limit', () => {
   const source =
     "local s = '' for i = 1, 2000 do if s ~= '' then s = s .. ',' end s = s .. ('x'):rep(60) end return #s";
   assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [121_999]);

@@ -7,7 +7,7 @@ import { LuaTable } from '../src/runtime/table.ts';
 import { LuaFunction } from '../src/runtime/values.ts';
 import { evaluate } from './evaluate.ts';
 
-it('a script is compiled once, and runs with new arguments on any machine', () => {
+it('a compiled script can be run repeatedly, with new arguments, on any interpreter instance', () => {
   const script = new Machine().compile('local n = 0 n = n + ARGV[1] return host.double(n)', 'user_script');
   for (const machine of [new Machine(), new Machine()]) {
     machine.defineLibrary('host', { double: (args) => 2 * args.number(0) });
@@ -28,7 +28,7 @@ it('a function that a script registers keeps its upvalues between calls', () => 
   assert.equal(machine.call(registered, [3], {}), 5);
 });
 
-it("a host function's error can be caught by the script, and otherwise reports the calling line", () => {
+it('pcall catches an error from a host function, and an uncaught one reports the calling line', () => {
   const machine = new Machine();
   machine.defineLibrary('host', {
     fail: (_, runtime) => {
@@ -94,7 +94,7 @@ it('the steps and memory of a script do not depend on earlier runs', () => {
   assert.deepEqual(first, second);
 });
 
-it('a host function cannot start a second run, which would reset the budget', () => {
+it('a host function cannot start a nested script on the same interpreter', () => {
   const machine = new Machine();
   machine.defineLibrary('host', { nest: () => evaluate('return 1', {}, machine) });
   assert.throws(() => evaluate('host.nest()', {}, machine), /already running/);

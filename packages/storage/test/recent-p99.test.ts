@@ -11,7 +11,7 @@ function observe(into: { observe(durationMs: number): void }, times: number, dur
   for (let n = 0; n < times; n += 1) into.observe(durationMs);
 }
 
-test('the p99 is updated only periodically, and covers only the recent window', () => {
+test('the p99 latency is recomputed only periodically, and covers only the most recent samples', () => {
   const p99 = new RecentP99({ window: 200, updateEvery: 100 });
   observe(p99, 98, 1);
   observe(p99, 1, 50);
@@ -27,7 +27,7 @@ test('the p99 is updated only periodically, and covers only the recent window', 
   assert.equal(p99.ms, 1);
 });
 
-test('on a slow disk, all but one in 64 operations use the thread pool until the disk is fast again', () => {
+test('on a slow disk, 63 of 64 operations use the thread pool until the disk is fast again', () => {
   const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
   assert.ok(pace.isInline);
   observe(pace, 32, 0.2);
@@ -40,7 +40,7 @@ test('on a slow disk, all but one in 64 operations use the thread pool until the
   assert.deepEqual([pace.isInline, pace.p99Ms], [true, 0.1]);
 });
 
-test('after a slow period, fast inline probes grow more frequent until all operations run inline', () => {
+test('when a slow disk becomes fast again, I/O moves gradually from the thread pool back to the main thread', () => {
   const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
   const ask = (durationMs: number): number => {
     for (let asked = 1; ; asked += 1) {
@@ -60,7 +60,7 @@ test('after a slow period, fast inline probes grow more frequent until all opera
   assert.deepEqual([ask(5), ask(5)], [1, 1]);
 });
 
-test('operations stay inline despite a few slow outliers, unless these take 10 ms or exceed 10 %', () => {
+test('I/O stays on the main thread despite slow outliers, unless they take 10 ms or exceed 10 % of calls', () => {
   const interrupted = (slow: number, durationMs: number): boolean => {
     const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
     for (let n = 0; n < 256; n += 1) pace.observe((n * slow) % 100 < slow ? durationMs : 0.05);

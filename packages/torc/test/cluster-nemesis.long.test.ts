@@ -95,7 +95,7 @@ for (const nodes of [3, 5]) {
   });
 }
 
-test('the linearizability checker detects a stale read at level one on a partitioned node', async (t) => {
+test('the linearizability checker detects a stale read at consistency level ONE on a partitioned node', async (t) => {
   const ring = await cluster({ nodes: 3 });
   t.after(() => ring.close());
   const history = new SlotHistory('stale');

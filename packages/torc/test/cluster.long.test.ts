@@ -55,7 +55,7 @@ describe('cluster', () => {
       assert.ok(homes.length >= 2);
     }));
 
-  it('keeps accepting writes with one node killed, which serves them after its restart', () =>
+  it('keeps accepting writes while one node is killed, and that node serves them after its restart', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const applied: string[] = [];
       const lane = async (from: number): Promise<void> => {
@@ -136,7 +136,7 @@ describe('cluster', () => {
       assert.equal(String(await ring.node(3).store.get('k', { level: 'all' })), shown);
     }));
 
-  it('results report `linearizable` with a majority, and `eventual` without one', () =>
+  it('reads and writes report their consistency as `linearizable` with a majority up, and `eventual` without', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const { store } = ring.node(1);
       assert.equal((await store.put('met', 'met', { level: 'all', id: 'met' })).met, 'linearizable');
@@ -147,7 +147,7 @@ describe('cluster', () => {
       assert.deepEqual([met, values.map(String)], ['eventual', ['hinted']]);
     }));
 
-  it('a session can still read a key after it has read a write that was rolled back', () =>
+  it('a session that has read a write which is later rolled back then reads the committed value', () =>
     withCluster({ nodes: 3, timeoutMs: 30_000 }, async (ring) => {
       const session = await until('a leader is cut off with a write', 120_000, async () => {
         ring.mend();

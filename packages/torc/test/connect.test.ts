@@ -8,7 +8,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { SecretFiles } from '@torc/testkit/clients/acl-client';
 import { connect } from '../src/client.ts';
 
-test('a user limited to reads and writes of one key prefix can connect, with TLS or TORC_URL', async () => {
+test('a user limited to one key prefix can connect over TLS, and through the TORC_URL variable', async () => {
   using files = new SecretFiles();
   using authority = await TestAuthority.make();
   const [port, tlsPort] = await freePorts(2);

@@ -59,7 +59,7 @@ test('on a full disk a write fails with `full`, and a following read returns the
   assert.deepEqual(await world.outcomes(store.put('k', Buffer.alloc(100_000)), store.get('k')), ['full', 'old']);
 });
 
-test('a write aborted while its key loads from disk is not applied, and close completes pending calls', async () => {
+test('a write aborted while its key is read from disk is not applied, and close waits for pending calls', async () => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('k', 'old'));

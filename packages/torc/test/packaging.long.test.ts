@@ -121,7 +121,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
 });
 
 describe('the systemd unit', () => {
-  it('runs torc start, with only variables that correspond to its options', () => {
+  it('runs `torc start`, and every TORC_* environment variable in it matches a command-line option', () => {
     assert.match(unit, /^ExecStart=\/usr\/local\/bin\/torc start \$TORC_FLAGS$/m);
     const main = join(root, 'packages/cli/src/main.ts');
     const help = execFileSync(process.execPath, ['--conditions=torc-src', main, 'start', '--help'], {

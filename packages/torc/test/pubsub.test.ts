@@ -57,7 +57,7 @@ test('an embedded node delivers messages, and closes a subscription with too man
   assert.deepEqual(await waiting, []);
 });
 
-test('a cluster delivers between nodes, and a subscription fails when its node is killed', async () => {
+test('published messages reach a subscriber on another node, whose subscription fails if that node dies', async () => {
   const ring = await cluster({ nodes: 2 });
   await assertDelivers(ring.node(1).store, ring.node(2).store);
   const waiting = assert.rejects(take(await ring.node(2).store.subscribe('news'), 1), { code: 'closed' });

@@ -29,7 +29,7 @@ for (const isStandalone of [true, false]) {
       await rm(folder, { recursive: true });
     });
 
-    it('a sibling is still listed and deletable after a newer one expires, only in a siblings bucket', async () => {
+    it('if the newer of two concurrent values expires, the older is visible only where siblings are kept', async () => {
       for (const [name, isKept] of [
         ['sets', true],
         ['default', false],

@@ -37,7 +37,7 @@ test('a record round-trips through its encoding, and equal records have equal by
   );
 });
 
-test('a truncated, extended or bit-flipped record is rejected, or re-encodes to the same bytes', () => {
+test('decoding a truncated, extended or bit-flipped record never accepts a non-canonical encoding', () => {
   fc.assert(
     fc.property(anyRecord, fc.nat(), (record, pick) => {
       const bytes = encodeRecord(record);
@@ -148,7 +148,7 @@ function blindWrite(
   return into;
 }
 
-test('the blind-write fast path declines a version vector that may need pruning', () => {
+test('a blind write skips the fast path if it would grow the version vector past the pruning threshold', () => {
   const vector = Array.from({ length: 50 }, (_, i) => ({ actor: i + 10, since: 1, upto: 1 }));
   const record = { vector, siblings: [{ dot: { actor: 10, stamp: 1 }, value: new Uint8Array(1) }] };
   assert.equal(vectorLengthAfterBlindWrite(encodeRecord(record), 0, 1, 0), -1);

@@ -34,7 +34,7 @@ test('merge is idempotent, and merging an already included record changes nothin
   );
 });
 
-test('merge keeps a sibling exactly if the other record also has it or has not seen it', () => {
+test('merging two records drops a sibling only if the other record has superseded it', () => {
   fc.assert(
     fc.property(anyRecord, anyRecord, (a, b) => {
       const name = (s: { dot: { actor: number; stamp: number } }): string => `${s.dot.actor}@${s.dot.stamp}`;

@@ -41,7 +41,7 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
   }
 });
 
-test('a patch is rejected for any other base version, and for a string, tombstone or record with siblings', () => {
+test('a record patch is rejected unless its target is the exact collection version it was made for', () => {
   const random = new SimRandom(2);
   const base = collectionRecord(HASH, STAMP, randomBytesOf(random, 100));
   const { patch, result } = randomPatch(random, base, STAMP + 5);
@@ -62,7 +62,7 @@ test('a patch is rejected for any other base version, and for a string, tombston
   for (const [at, other] of others.entries()) assert.equal(patched(other, patch), undefined, `record ${at}`);
 });
 
-test('a corrupt patch is refused or yields a valid record', () => {
+test('applying a corrupt patch never produces a malformed record', () => {
   const random = new SimRandom(3);
   let refused = 0;
   for (let round = 0; round < 1500; round += 1) {

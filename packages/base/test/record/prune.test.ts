@@ -86,7 +86,7 @@ test('a pruned and an unpruned replica have the same siblings, before and after 
   );
 });
 
-test('a version pruned from the vector can reappear as a false sibling, but does not win', () => {
+test('a write pruned from the version vector can return as a sibling in a merge, but the newest still wins', () => {
   const record = sixtyWrites(DAY + 1);
   const first = recordAfterWrite(undefined, { value: value(1) }, { actor: 1, stamp: DAY + 1 }, { lineageFloor: 0 });
   const merged = mergeRecords(record, first);

@@ -44,7 +44,7 @@ test('a standalone version vector encodes its intervals as a record does', () =>
   );
 });
 
-test('a corrupt version vector is rejected, or re-encodes to the same bytes', () => {
+test('decoding a corrupt version vector never accepts a non-canonical encoding', () => {
   const seen = { read: 0, refused: 0 };
   fc.assert(
     fc.property(anyVector, fc.nat(), fc.nat(255), fc.boolean(), (vector, pick, byte, isCut) => {

@@ -61,7 +61,7 @@ test('versions with the same operation id are read as one version', () => {
   assert.equal(answers(both, 'siblings').length, 2);
 });
 
-test('removing retried duplicates during merge would break associativity', () => {
+test('merge would not be associative if it removed the duplicate siblings that retried writes create', () => {
   const id = Uint8Array.of(7);
   const one = { vector: [{ actor: 1, since: 1, upto: 1 }], siblings: [sibling(1, { id })] };
   const two = { vector: [{ actor: 1, since: 2, upto: 2 }], siblings: [sibling(2, { id, firstStamp: 1 })] };
@@ -73,7 +73,7 @@ test('removing retried duplicates during merge would break associativity', () =>
   assert.notDeepEqual(left, right);
 });
 
-test('a stamp round-trips wall-clock time from 2024 on, and clamps times out of range', () => {
+test('a hybrid timestamp preserves wall-clock time from 2024 on, and clamps times out of range', () => {
   assert.equal(wallMsOf(stampAt(STAMP_EPOCH_MS + 12345)), STAMP_EPOCH_MS + 12345);
   assert.equal(stampAt(0), 0);
   assert.equal(stampAt(Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);

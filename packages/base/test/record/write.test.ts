@@ -84,12 +84,12 @@ test('a blind write supersedes the versions on its own replica, but not concurre
   assert.deepEqual(values(mergeRecords(blind, d4)), ['D4', 'D6']);
 });
 
-test('a write whose timestamp is not above its context throws an InvariantError', () => {
+test('a write throws an InvariantError unless its timestamp exceeds all in the version vector it supersedes', () => {
   assert.throws(() => put(d2, SX, 2, 'again'), InvariantError);
   assert.throws(() => put(undefined, SY, 2, 'low', d2.vector), InvariantError);
 });
 
-test('a node that has lost one of its own writes does not supersede it with a new write', () => {
+test('a write that a node lost in a restart survives as a sibling when that node writes the key again', () => {
   const lost = put(d2, SX, 7, 'lost');
   const atSy = mergeRecords(d2, lost);
   // Node Sx restarts with only the record `d2`. Its lineage floor is above every timestamp that it may have used.

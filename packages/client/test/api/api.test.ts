@@ -43,7 +43,7 @@ it('a Context round-trips through its string form, and supports covers and union
   for (const text of ['', '0', 'zz', '02', '01ff']) assert.throws(() => Context.parse(text), invalid, text);
 });
 
-it('the resolver latest picks the first value, and unionOfSets merges values in any order', () => {
+it('the conflict resolver `latest` picks the first sibling, and `unionOfSets` is order-independent', () => {
   const [x, y] = [Buffer.from('["b","a"]'), Buffer.from('["c","a"]')];
   assert.equal(latest([x, y]), x);
   assert.equal(String(unionOfSets([x, y])), '["a","b","c"]');
@@ -51,7 +51,7 @@ it('the resolver latest picks the first value, and unionOfSets merges values in 
   assert.throws(() => unionOfSets([Buffer.from('{}')]), TypeError);
 });
 
-it('checkLevel rejects invalid levels, and an operation id is shown as text or hex', () => {
+it('checkLevel rejects invalid consistency levels, and operationIdText prints binary ids as hex', () => {
   for (const level of ['one', 'each_quorum', 1, 16] as const) assert.equal(checkLevel(level), level);
   for (const level of [0, 17, 1.5, 'session', 'ONE']) assert.throws(() => checkLevel(level as 'one'), invalid);
   assert.equal(operationIdText(Buffer.from('order-7')), 'order-7');
@@ -136,7 +136,7 @@ describe('a session', () => {
   }
   const reading = (context: Context): Reading => ({ values: [Buffer.from('v')], context });
 
-  it('reads keys that it has written at level strict, and other keys at the requested level', async () => {
+  it('reads its own writes at consistency level `strict`, and other keys at the requested level', async () => {
     const { session, levels } = over([]);
     await session.read('other', { level: 'one' });
     await session.put('k', 'v');
@@ -145,7 +145,7 @@ describe('a session', () => {
     assert.deepEqual(levels, ['one', 'strict', 'strict', 'strict']);
   });
 
-  it('repeats a stale read at level strict, and fails if the result is still stale', async () => {
+  it('retries a stale read at consistency level `strict`, and fails if the result is still stale', async () => {
     const { session, levels } = over([reading(A2), reading(A1), reading(A2), reading(A1), reading(A1)]);
     await session.read('k', { level: 'one' });
     assert.equal((await session.read('k', { level: 'one' })).context, A2);
@@ -155,14 +155,14 @@ describe('a session', () => {
 
   const committed = (context: Context): Reading => ({ ...reading(context), met: 'linearizable' });
 
-  it('accepts that the leader rolled back a version it had read, and then reads that key at strict', async () => {
+  it('accepts an older value if the leader rolled back the one it had read, then reads from the leader', async () => {
     const { session, levels } = over([reading(A2), reading(A1), committed(A1), committed(A1)]);
     await session.read('k', { level: 'one' });
     for (let n = 0; n < 2; n += 1) assert.equal((await session.read('k', { level: 'one' })).context, A1);
     assert.deepEqual(levels, ['one', 'one', 'strict', 'strict']);
   });
 
-  it('fails reads until the leader has received a hinted write that the session has read', async () => {
+  it('after reading a hinted-handoff write, fails reads of that key until the leader has that write', async () => {
     const hinted = A1.union(Context.of([{ actor: hintActorOf(2), since: 20, upto: 20 }]));
     const { session } = over([reading(hinted), committed(A1), committed(A1), committed(hinted)]);
     await session.read('k', { level: 'one' });
@@ -170,7 +170,7 @@ describe('a session', () => {
     assert.equal((await session.read('k')).context, hinted);
   });
 
-  it('does not treat a version read during a concurrent strict read as rolled back', async () => {
+  it('fails a slow leader read that returns an older version than a concurrent read has already seen', async () => {
     let answer: (late: Reading) => void = () => {};
     const late = new Promise<Reading>((resolve) => (answer = resolve));
     const { session, levels } = over([reading(A1), reading(Context.EMPTY), late, reading(A2)]);

@@ -43,14 +43,14 @@ async function failureOf(platform: FakePlatform, work: Promise<unknown>): Promis
   return error;
 }
 
-it('after a server rejects the MET option, the client stops sending it', async () => {
+it('after a server rejects the MET option (report the consistency achieved), the client stops sending it', async () => {
   const { platform, store } = await begin((args) => (args.includes('MET') ? '-ERR syntax error\r\n' : ABSENT));
   for (let n = 0; n < 2; n += 1) assert.equal((await platform.drive(store.read('foo'))).met, undefined);
   assert.deepEqual(commands(platform), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET foo', 'b:2 TORC.GET foo']);
 });
 
 describe('request routing', () => {
-  it('reads at level one are spread over live replicas, but go to the leader for 1 s after a write', async (t) => {
+  it('reads at consistency ONE are spread over replicas, but go to the leader for 1 s after a write', async (t) => {
     const { platform, store } = await begin(([name]) => (name === 'TORC.PUT' ? APPLIED : ABSENT));
     let draws = 0;
     t.mock.method(platform, 'fraction', () => (draws++ % 6) / 6);
@@ -122,7 +122,7 @@ describe('request routing', () => {
     assert.deepEqual(commands(platform), ['c:3 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
   });
 
-  it('a put carries its level, and deletes set it on the connection only when it changes', async () => {
+  it('a put sends its consistency level inline, and a delete sends TORC.LEVEL only on a change of level', async () => {
     const { platform, store } = await begin(
       ([name]) => (name === 'DEL' ? ':1\r\n' : name === 'TORC.LEVEL' ? '*0\r\n' : APPLIED),
       {
@@ -211,7 +211,7 @@ describe('retries', () => {
     ]);
   });
 
-  it('a write whose first attempt was lost fails with UnknownOutcome even if the retry is rejected', async () => {
+  it('a write whose connection broke fails with UnknownOutcome even if its retry gets a definite error', async () => {
     const { platform, store } = await begin((_, address) => (address === B ? 'BREAK' : '-DISKFULL no room\r\n'));
     const error = await failureOf(platform, store.put('foo', 'v', { context: Context.EMPTY }));
     assert.ok(error instanceof UnknownOutcome, error.message);
@@ -254,7 +254,7 @@ describe('timeouts, aborts and error replies', () => {
     assert.equal(await platform.drive(store.get('foo')), undefined);
   });
 
-  it('a write that times out or is aborted fails with `unknown` if it was sent, otherwise with `aborted`', async () => {
+  it('an interrupted write fails with `unknown` if it was already sent, and with `aborted` if it was not', async () => {
     const { platform, store } = await begin(() => 'SILENCE');
     assert.equal((await failureOf(platform, store.put('foo', 'v', { timeoutMs: 200 }))).code, 'unknown');
     const ended = new AbortController();
@@ -274,7 +274,7 @@ describe('timeouts, aborts and error replies', () => {
     assert.equal((await failureOf(platform, store.put('foo', 'v'))).code, 'unknown');
   });
 
-  it('resolve returns the outcome, or fails with `unsupported` if the node lacks TORC.RESOLVE', async () => {
+  it('resolve tells if a write was applied, and fails with `unsupported` if a node lacks TORC.RESOLVE', async () => {
     const { platform, store } = await begin(([, key]) =>
       key === 'foo' ? "-ERR unknown command 'torc.resolve'\r\n" : '$7\r\napplied\r\n',
     );

@@ -13,7 +13,7 @@ function ringOfTwo(): FakePlatform {
   });
 }
 
-test('a node that does not answer PING is replaced by the next one', async () => {
+test('a subscription reconnects to the next node when its node stops answering PING', async () => {
   const platform = ringOfTwo();
   const store = await platform.drive(connectWith(platform, { nodes: ['a:1'] }));
   let reconnects = 0;
@@ -27,7 +27,7 @@ test('a node that does not answer PING is replaced by the next one', async () =>
   assert.equal((await messages.next()).done, true);
 });
 
-test('the first subscription skips a node that is down, and fails if all are', async () => {
+test('subscribe skips a node that is down, and fails with `unavailable` if all nodes are down', async () => {
   const platform = ringOfTwo();
   const store = await platform.drive(connectWith(platform, { nodes: ['a:1'] }));
   platform.down.add('b:1');

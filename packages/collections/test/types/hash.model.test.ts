@@ -67,7 +67,7 @@ for (const [name, sizes, fieldCount] of [
   });
 }
 
-test('counting live fields takes one tree descent, and expired fields are deleted in bounded steps', () => {
+test('counting unexpired hash fields reads at most 3 pages, and expired ones are deleted in bounded batches', () => {
   const store = new MemoryStore(DEFAULT_TREE_SIZES, HASH_SHAPE);
   store.run((collection) => {
     const hash = new Hash(collection, 0);

@@ -13,7 +13,7 @@ test('CRC-64 has its published check value, however the input is split', () => {
   }
 });
 
-test('LZF repeats overlapping bytes, and rejects a block that leaves its bounds', () => {
+test('LZF decompression expands overlapping back-references, and rejects out-of-bounds lengths and offsets', () => {
   const decompress = (hex: string, size: number): string =>
     Buffer.from(decompressLzf(Buffer.from(hex, 'hex'), size)).toString();
   assert.equal(decompress('0161626001', 7), 'abababa');
@@ -29,7 +29,7 @@ test('LZF repeats overlapping bytes, and rejects a block that leaves its bounds'
   }
 });
 
-test('a listpack item of 16,383 bytes is written with a padded length, and read with or without padding', () => {
+test('a 16,383-byte listpack item is written with a padded back-length, and read with or without padding', () => {
   const string = new Uint8Array(16_378).fill(1);
   const writer = new ListpackWriter();
   writer.string(string);

@@ -86,14 +86,14 @@ test('a file that is truncated anywhere, or has any bit flipped, is rejected', (
   }
 });
 
-test('a checksum of zeros is not verified, and bytes after the file are not consumed', () => {
+test('an all-zero checksum disables verification, and bytes after the end of the RDB file are left unread', () => {
   const reader = new RdbReader();
   reader.push(Buffer.concat([SAMPLE.subarray(0, -8), Buffer.alloc(8), Buffer.from('*1\r\n')]));
   while (reader.next() !== undefined);
   assert.deepEqual([reader.isDone, reader.offset], [true, SAMPLE.length]);
 });
 
-test('type 22 and opcode 243 are interpreted by whether the header says Redis or Valkey', () => {
+test('value type 22 and opcode 243 are decoded differently in Redis and Valkey files', () => {
   const hash = `16 'h' 02 'a' '1' ffffffffffffffff 'b' '2' ${TIME}`;
   const fields = new Map(Object.entries({ a: ['1', undefined], b: ['2', 1000] }));
   assert.deepEqual(valuesIn(fileOf(hash, 'VALKEY080')), { h: fields });
@@ -143,7 +143,7 @@ test('a key with an oversized string is skipped and reported', () => {
   }
 });
 
-test('inconsistent values are rejected', () => {
+test('a NaN score, a malformed listpack or a stream with inconsistent metadata is rejected', () => {
   for (const [body, message] of [
     [`05 'z' 01 'a' 000000000000f87f`, /not a number/],
     [`10 'h' 09 09000000 0100 0701 ff`, /ends within an element/],
@@ -180,7 +180,7 @@ test('the elements of a huge key are emitted in batches while it is still arrivi
   assert.deepEqual(lengths(Buffer.concat([bytesOf('80 00060000'), Buffer.alloc(0x60000)]), 7), [3, 3]);
 });
 
-test('a declared length allocates nothing, and an LZF block no more than it can produce', () => {
+test('a huge declared string length in a short file is rejected without a large allocation', () => {
   for (const value of ['80 01f00000 61', 'c3 02 80 01f00000 0061', '81 7fffffffffffffff']) {
     const file = fileOf(`00 'k' ${value}`);
     assert.ok(largestAllocation(() => assert.throws(() => eventsOf(file, 5), { name: 'CodecError' })) < 10_000);
@@ -193,7 +193,7 @@ test('a declared length allocates nothing, and an LZF block no more than it can 
   );
 });
 
-test('random corruption causes only a CodecError, and no allocation beyond the limit', () => {
+test('a randomly corrupted file throws no error other than CodecError, and causes no oversized allocation', () => {
   const rejected = fuzz(SAMPLE, 1, 1500);
   assert.ok(rejected > 500 && rejected < 1500, `${rejected} files were rejected`);
 });

@@ -98,7 +98,7 @@ const SMALL_SAMPLE = [
   'XREADGROUP GROUP workers ann STREAMS g >',
 ];
 
-test('reports unsupported Redis 8.8 data, and keeps XNACK entries pending', { skip: REDIS_8.missing }, async () => {
+test('a Redis 8.8 dump loads, with unsupported data reported as skipped', { skip: REDIS_8.missing }, async () => {
   await using redis = await RedisProcess.startProgram(REDIS_8.program);
   using client = await RawClient.connect(redis.port);
   for (const line of [

@@ -13,7 +13,7 @@ import { JobThrottle } from '../../src/jobs/job-throttle.ts';
 
 const AT_EASE = { runs: 4, isDiskFull: false, isAwaited: false };
 
-test('compaction is unthrottled at 10 runs or on a full disk, and gets its full rate when awaited', () => {
+test('compaction is unthrottled at 10 sorted runs or on a full disk, and gets its full rate if a caller waits', () => {
   assert.equal(compactionRate(1000, 0.25, AT_EASE), 250);
   assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
   assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
@@ -27,7 +27,7 @@ for (const [job, word, ownRate] of [
   ['compaction', COMPACTION_RATE_INDEX, undefined],
   ['scrub', SCRUB_RATE_INDEX, 1000],
 ] as const) {
-  test(`a running ${job} applies a new rate only to later bytes, and stops polling when it ends`, async () => {
+  test(`a new rate limit slows only the remaining bytes of a ${job}, and rate polling ends with the job`, async () => {
     const scheduler = new Scheduler();
     const clock = new SimClock(scheduler);
     const control = new SharedArrayBuffer(CONTROL_BUFFER_BYTES);

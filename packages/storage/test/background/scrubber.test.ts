@@ -62,7 +62,7 @@ test('the scrubber reads at its configured rate', async () => {
   bench.scrubber.stop();
 });
 
-test('the scrubber marks the key range of each damaged block once, and checks the rest of the table', async () => {
+test('the scrubber records the key range of each corrupt block as damaged once, and checks the rest', async () => {
   const bench = new ScrubFixture(0);
   for (const number of [1, 2]) await bench.add(number);
   const table = bench.versionSet.table(1) as Table;
@@ -93,7 +93,7 @@ test('a table that no longer opens has its whole key range marked as damaged', a
   assert.deepEqual(bench.marks, [{ number: 1, range: rangeOfTable(bench.versionSet.table(1) as Table) }]);
 });
 
-test('a damaged block that holds only obsolete keys is counted but not marked', async () => {
+test('a corrupt block that holds only obsolete keys is counted, but no key range is recorded as damaged', async () => {
   const bench = new ScrubFixture(0);
   await bench.add(1);
   const { manifest, disk } = bench.directory;
@@ -150,7 +150,7 @@ test('a table that is compacted away during its scrub keeps its file until that 
   bench.scrubber.stop();
 });
 
-test('a stopped scrubber aborts its job promptly, marks nothing and starts no new round', async () => {
+test('stopping the scrubber aborts the current scrub promptly, records no damage and starts no other', async () => {
   const bench = new ScrubFixture(1000);
   await bench.add(1, 2000);
   bench.directory.disk.flipBit(tableName(1), 100, 0);

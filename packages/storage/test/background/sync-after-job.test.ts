@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { keyOf, put, recordOf, World } from '../support/world.ts';
 
-test('log syncs use the thread pool for one second after a flush, then run inline again', async () => {
+test('log fsyncs run on the thread pool for one second after a flush, then on the main thread again', async () => {
   const world = new World();
   const engine = await world.open();
   let stamp = 0;

@@ -28,7 +28,7 @@ test('a long scan of cold blocks does not evict blocks that had a cache hit', ()
   assert.equal(cache.evictions, 10_060 - 100);
 });
 
-test('blocks without a cache hit are evicted in FIFO order, and a hit protects a block', () => {
+test('blocks that were never hit are evicted in FIFO order, while an older block that was hit stays cached', () => {
   const cache = cacheFor(10);
   for (let n = 0; n < 10; n += 1) cache.put(1, n, BLOCK);
   cache.get(1, 3);
@@ -72,7 +72,7 @@ test('dropping a table removes all of its cached blocks and no others', () => {
   assert.equal(cache.evictions, 0);
 });
 
-test('blocks of dropped tables are removed up to a limit per turn, then one per insertion', () => {
+test('cached blocks of deleted tables are freed up to a limit per event-loop turn, then one per insertion', () => {
   const cache = cacheFor(4 * MAX_REMOVALS_PER_TURN);
   for (const table of [1, 2, 3]) for (let n = 0; n < MAX_REMOVALS_PER_TURN; n += 1) cache.put(table, n, BLOCK);
   cache.dropTable(1);
@@ -83,7 +83,7 @@ test('blocks of dropped tables are removed up to a limit per turn, then one per 
   for (const table of [3, 4]) assert.equal(present(cache, table, MAX_REMOVALS_PER_TURN).length, MAX_REMOVALS_PER_TURN);
 });
 
-test('no live block is evicted while blocks of a dropped table remain', () => {
+test('the cache frees the blocks of deleted tables before it evicts any block of a live table', () => {
   const cache = cacheFor(4 * MAX_REMOVALS_PER_TURN);
   for (let n = 0; n < MAX_REMOVALS_PER_TURN; n += 1) cache.put(1, n, BLOCK);
   for (let n = 0; n < 3 * MAX_REMOVALS_PER_TURN; n += 1) cache.put(2, n, BLOCK);
@@ -118,7 +118,7 @@ test('the buffer of an evicted block is reused only after the event-loop turn en
   assert.equal(turn(4), 0, 'those of the turn before');
 });
 
-test('a full buffer pool releases spare buffers of unused sizes to hold a new size', () => {
+test('a full buffer pool frees idle buffers of other sizes to make room for a buffer of a new size', () => {
   const memory = new BlockBufferPool(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(10_000);
   for (let n = 0; n < 9; n += 1) memory.retire(memory.take(1024));
@@ -131,7 +131,7 @@ test('a full buffer pool releases spare buffers of unused sizes to hold a new si
   assert.equal(memory.take(2040).buffer, large.buffer);
 });
 
-test('a shrinking buffer pool releases spare buffers from each size class in rotation', () => {
+test('when its limit is lowered, the buffer pool frees idle buffers round-robin across size classes', () => {
   const memory = new BlockBufferPool(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(12_000);
   const lengths = [1024, 1024, 1024, 1024, 2048, 2048, 2048];

@@ -20,7 +20,7 @@ function buffersOf(cache: BlockCache, tables: readonly number[]): Set<ArrayBuffe
   return new Set(blocks.flatMap((block) => (block === undefined ? [] : [block.buffer])));
 }
 
-test('blocks share slabs, and a scan of cold blocks evicts no block that had a cache hit', () => {
+test('cached blocks are packed into shared slabs, and a scan of cold blocks does not evict hot ones', () => {
   const cache = new BlockCache(LIMIT);
   const fill = (table: number, blocks: number): void => {
     for (let offset = 0; offset < blocks; offset += 1) {

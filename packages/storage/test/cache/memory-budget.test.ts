@@ -27,7 +27,7 @@ function make(totalBytes: number, memtableShareBytes: number) {
   return { block, record, budget: new MemoryBudget(totalBytes, memtableShareBytes, block, record) };
 }
 
-test('the block and record caches split the memory left by memtables and pinned bytes 3 to 1', () => {
+test('memory not used by memtables or pinned is split 3:1 between the block cache and the record cache', () => {
   const { block, record, budget } = make(512 * MIB, 192 * MIB);
   assert.equal(block.bytes, 240 * MIB);
   assert.equal(record.bytes, 80 * MIB);
@@ -62,13 +62,13 @@ test('if the budget is too small, the caches keep their minimum sizes and the ex
   assert.equal(block.bytes, 144 * MIB);
 });
 
-test('small fluctuations of the pinned bytes resize the caches at most once', () => {
+test('small fluctuations in pinned (non-evictable) memory resize the caches at most once', () => {
   const { block, budget } = make(512 * MIB, 192 * MIB);
   for (let n = 0; n < 1000; n += 1) budget.setPinned((n % 8) * MIB);
   assert.ok(block.resizes <= 2, `${block.resizes} resizes`);
 });
 
-test('after any changes, the limits add up to at most the budget unless the caches are at their minimum', () => {
+test('memtables, pinned memory and caches fit the memory budget, unless the caches are at their minimum size', () => {
   const size = fc.nat(300 * MIB);
   fc.assert(
     fc.property(size, size, fc.array(fc.tuple(fc.boolean(), size), { maxLength: 30 }), (total, share, changes) => {
@@ -99,7 +99,7 @@ test('the budget excludes an allowance for the runtime and for the buffers of ba
   assert.equal(budgetedBytes(16 * MIB), (16 - 4 - 1) * MIB);
 });
 
-test('a real block cache shrinks when the budget lowers its limit', () => {
+test('the block cache evicts blocks when the memory budget lowers its limit', () => {
   const block = new BlockCache(0);
   const record = new RecordCache(0);
   const budget = new MemoryBudget(8 * MIB, 2 * MIB, block, record);

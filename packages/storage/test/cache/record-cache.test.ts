@@ -116,7 +116,7 @@ test('the hash index shrinks again when large records replace many small ones', 
   assert.ok(cache.bytes > 3.4 * MIB && cache.count * 8_000 > 3.2 * MIB, `${cache.count} of 8 KB`);
 });
 
-test('a lent record stays intact after its chunk has been reused, and the cache still serves the moved entry', () => {
+test('a record that a reader has borrowed stays intact while later inserts recycle the memory of the cache', () => {
   const cache = new RecordCache(64 * 1024);
   put(cache, 'first', 100);
   const record = new Uint8Array(100).fill(7);

@@ -35,7 +35,7 @@ function refuses(from: DiskImage, change: (world: World) => void, path: string, 
   assert.equal(world.disk.digest(), before, `${what}: a refusal changes nothing on the disk`);
 }
 
-test('a flipped bit in a frame that a later frame records as synced is reported as damage at that frame', () => {
+test('a flipped bit in a log frame known to have been synced fails recovery with the offset of that frame', () => {
   const path = logName(1);
   const offsets = frameOffsets(World.from(ONE).disk, path);
   assert.equal(offsets.length, BATCHES.length + 1);

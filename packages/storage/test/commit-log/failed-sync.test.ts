@@ -90,7 +90,7 @@ test('entries appended while a failing sync runs on the thread pool are never wr
 });
 
 for (const how of SYNC_FAILURES) {
-  test(`a failed sync (${how}) of a full segment stops the log while another sync is in flight`, async () => {
+  test(`a failed sync (${how}) of a full segment disables the log, even with another sync in flight`, async () => {
     const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events, segmentBytes: 200 });
@@ -103,7 +103,7 @@ for (const how of SYNC_FAILURES) {
     await assertStopped(world, log, events);
   });
 
-  test(`a failed sync (${how}) stops the log when commitNow completes an asynchronous rollover`, async () => {
+  test(`a failed sync (${how}) in a synchronous commit during a segment rollover disables the log`, async () => {
     // At 5 ms the thread pool is syncing the old segment, and at 15 ms the new one.
     for (const ms of [5, 15]) {
       const events = new RecordingListener();
@@ -123,7 +123,7 @@ for (const how of SYNC_FAILURES) {
     }
   });
 
-  test(`a failed inline sync (${how}) cancels a pending rollover, so no new segment appears`, async () => {
+  test(`a failed main-thread sync (${how}) cancels a pending rollover, so no new segment is created`, async () => {
     const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });
@@ -140,7 +140,7 @@ for (const how of SYNC_FAILURES) {
     openLog(world);
   });
 
-  test(`a failed sync (${how}) in boundaryNow stops the log`, async () => {
+  test(`a failed sync (${how}) during a synchronous segment rollover disables the log`, async () => {
     const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });

@@ -160,7 +160,7 @@ function entryOf(kind: number, change: number, key: string, record: string): Uin
   return bytes;
 }
 
-test('log entries encode to the expected bytes, and entries of old logs decode with change code 0', () => {
+test('log entries encode to the expected bytes, and old-format entries decode with no key count change', () => {
   for (const [entry, hex] of [
     [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, 'ab', 'xyz'), '0200000103000000616278797a'],
     [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'), '0200001103000000616278797a'],

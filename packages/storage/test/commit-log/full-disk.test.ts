@@ -58,7 +58,7 @@ test('a batch that does not fit is refused entirely, truncated from the log and 
   assert.ok(engine.isFull);
 });
 
-test('on a full disk the open batch uses the reserve, then writes are refused but deletes succeed', async () => {
+test('when the disk fills, the current batch commits using reserved space; then only deletes succeed', async () => {
   const { world, engine, events } = await bench(200);
   put(engine, keyOf('c'), recordOf(3, 'c'.repeat(500)));
   await world.turn();
@@ -127,7 +127,7 @@ test('a batch is refused if no new segment fits, and succeeds once there is disk
   }
 });
 
-test('no batch is refused if deleting the reserve file makes space for a new segment', async () => {
+test('a segment rollover on a full disk deletes the space reserve file instead of refusing the batch', async () => {
   for (let room = 0; room < 140; room += 20) {
     const { world, engine, events } = await bench(room + 540, { segmentBytes: 600, reserveBytes: 4096 });
     for (const [n, key] of ['c', 'd'].entries()) {
@@ -195,7 +195,7 @@ test('a batch that does not fit is refused even if the full disk also fails the 
   assert.deepEqual([readValue(again, 'a'), readValue(again, 'b')], ['old a', 'new b']);
 });
 
-test('a partly written, refused frame is not recovered even if its unwritten part is all zeros', async () => {
+test('a write refused on a full disk is not recovered, even if preallocated zeros complete its frame', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const world = new World({ seed });
     const events = new RecordingListener();

@@ -73,7 +73,7 @@ test('under steady writes, thread-pool syncs never overlap and batches become du
   assert.equal(log.durableBatch, log.openBatch - 1);
 });
 
-test('commitNow during a thread-pool sync makes both batches durable, and reports that only once', async () => {
+test('a synchronous commit during a background sync makes both batches durable, with one notification', async () => {
   const { world, log, syncs, events } = bench(1);
   world.disk.faults.set({ laterMs: [10, 10] });
   append(log, 'a=1');

@@ -136,7 +136,7 @@ test('a salvage of a missing segment loses only the batches of that segment', as
   }
 });
 
-test('with segments of different lengths, a missing one does not truncate its predecessor in a salvage', async () => {
+test('when a segment is missing, salvage recovery keeps all of the previous segment, whatever its length', async () => {
   const world = new World();
   const engine = await world.open(TWO_PER_SEGMENT);
   for (const [at, key] of KEYS.entries()) {
@@ -169,7 +169,7 @@ test('a salvage flushes the recovered data to tables, so the next start replays 
   assert.deepEqual([next.recovery.batches, next.recovery.tables], [0, 1]);
 });
 
-test('after a crash during a salvage, the next start reports the damage again or has all intact data', async () => {
+test('a crash at any point of salvage recovery loses no undamaged data', async () => {
   const image = (await written({})).disk.snapshot();
   const [, from] = frameOffsets(World.from(image).disk, logName(1));
   for (let operation = 1; ; operation += 1) {

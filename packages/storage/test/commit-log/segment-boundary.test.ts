@@ -17,7 +17,7 @@ function batchesIn(world: World, segment: number): number {
   return frameOffsets(world.disk, logName(segment)).length - 1;
 }
 
-test('entries appended before a segment boundary go to the old segment, and later ones to the new', async () => {
+test('entries appended before a rollover request go to the old segment, and later ones to the new', async () => {
   const events = new RecordingListener();
   const world = new World(SLOW);
   const { log } = openLog(world, { listener: events });
@@ -70,7 +70,7 @@ test('a segment rollover syncs no file or directory on the event loop', async ()
   assert.equal(counter.directoriesLater, log.segment - 1);
 });
 
-test('commitNow completes a rollover at any stage, without losing or duplicating entries', async () => {
+test('a synchronous commit at any stage of a segment rollover loses or duplicates no entry', async () => {
   for (let ms = 0; ms < 60; ms += 3) {
     const events = new RecordingListener();
     const world = new World(SLOW);
@@ -91,7 +91,7 @@ test('commitNow completes a rollover at any stage, without losing or duplicating
   }
 });
 
-test('boundaryNow during a pending boundaryLater starts a second new segment', async () => {
+test('a synchronous rollover during a pending asynchronous one starts a second new segment', async () => {
   const world = new World(SLOW);
   const { log } = openLog(world);
   append(log, 'a=1');
@@ -132,7 +132,7 @@ test('if there is no disk space for the next segment, batches are refused until 
   assert.deepEqual(openLog(world).lines, ['a=1', 'd=4']);
 });
 
-test('a pending segment boundary settles when the log fails or closes', async () => {
+test('a pending segment rollover does not hang when the log fails or closes', async () => {
   const stopped = new World(SLOW);
   const { log } = openLog(stopped);
   append(log, 'a=1');

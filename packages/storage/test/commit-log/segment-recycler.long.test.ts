@@ -72,7 +72,7 @@ test('after a crash, stale frames in a recycled file are neither replayed nor re
   }
 });
 
-test('a salvage recovers frames after damage in a recycled segment whose valid length is unknown', async () => {
+test('salvage recovery keeps the frames after a corrupt one in a reused segment file of unknown length', async () => {
   const world = new World();
   const options = { ...OPTIONS, memtableBytes: 40_000 };
   const engine = await world.open(options);

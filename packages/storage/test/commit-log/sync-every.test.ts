@@ -69,7 +69,7 @@ test('a write made during a slow periodic sync is synced later, even if no other
   }
 });
 
-test('a clean shutdown syncs the log even if the closing frame does not fit on the disk', async () => {
+test('a clean shutdown syncs the log even if the disk has no space for the shutdown marker', async () => {
   const world = new World();
   const engine = await world.open(EVERY);
   put(engine, keyOf('a'), recordOf(1, 'one'));

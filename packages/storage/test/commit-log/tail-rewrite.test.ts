@@ -44,7 +44,7 @@ test('repeated crashes neither lose nor duplicate log entries', () => {
   }
 });
 
-test('a crash at any disk operation of log recovery loses no entry, in every loss mode', () => {
+test('a crash at any disk operation of log recovery loses no entry, whichever unsynced writes survive', () => {
   for (const mode of LOSS_MODES) {
     for (let operation = 1; ; operation += 1) {
       const world = new World({ seed: operation });

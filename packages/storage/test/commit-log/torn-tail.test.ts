@@ -79,7 +79,7 @@ test('zeros or garbage after the last frame are discarded, and all frames are ke
   }
 });
 
-test('a valid frame after a torn one is discarded if it does not record the torn one as synced', () => {
+test('a valid frame after a torn one is discarded if it was written before the torn one was synced', () => {
   const { image, to } = killed();
   const world = World.from(image);
   // Write two frames with no sync between them. The second then records a synced offset at the start of the first.

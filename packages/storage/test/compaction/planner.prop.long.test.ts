@@ -207,7 +207,7 @@ class Paper {
 /** `TORC_ROUNDS` multiplies the number of seeds. */
 const SEEDS = 80 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('compaction steps merge adjacent runs, preserve all reads, are bounded in size and terminate', () => {
+test('planned compactions merge only adjacent sorted runs, change no read result, are bounded and terminate', () => {
   let [tiers, bottoms, interrupted] = [0, 0, 0];
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const paper = new Paper(seed);
@@ -246,7 +246,7 @@ test('compaction steps merge adjacent runs, preserve all reads, are bounded in s
   assert.ok(tiers > 20 && bottoms > 200 && interrupted > 20, `${tiers} ${bottoms} ${interrupted}`);
 });
 
-test('with little disk space every step fits and preserves all reads, and compaction finishes later', () => {
+test('with little free disk space, every planned compaction fits in that space and changes no read result', () => {
   let [steps, covered, waits] = [0, 0, 0];
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const paper = new Paper(seed);

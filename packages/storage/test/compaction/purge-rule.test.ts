@@ -27,7 +27,7 @@ function forgets(...siblings: Sibling[]): boolean {
   return isPurgeable(bytes, 3, bytes.length - 1, RULE);
 }
 
-test('a single version may be dropped only if it is deleted or expired, and at or below the horizon', () => {
+test('compaction may purge a record only if it is deleted or expired, and not newer than the GC horizon', () => {
   assert.equal(forgets(deleted(1, 100)), true);
   assert.equal(forgets(deleted(1, 101)), false);
   assert.equal(forgets(value(1, 100, 1000)), true);
@@ -44,7 +44,7 @@ test('a record with siblings may be dropped only if every sibling may be', () =>
   assert.equal(forgets(deleted(1, 101), deleted(2, 99)), false, 'the winner is above the horizon');
 });
 
-test('a retried write is compared with the horizon by its own stamp, not by its firstStamp', () => {
+test('a retried delete is purged by the timestamp of the retry, not that of its first attempt', () => {
   const second = { ...deleted(2, 101), firstStamp: 5 };
   assert.equal(forgets(second), false);
   assert.equal(forgets(deleted(1, 100), second), false);

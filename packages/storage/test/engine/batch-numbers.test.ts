@@ -32,7 +32,7 @@ function walk(engine: Engine): string[] {
 }
 
 for (const firstBatch of [1, 2 ** 31 + 5, 2 ** 32 - 2, 2 ** 32 + 5, 2 ** 32 + 2 ** 31 + 5]) {
-  test(`a snapshot sees the recovered records when batch numbers start at ${firstBatch}`, async () => {
+  test(`a snapshot sees the records recovered from the log when log batch numbers start at ${firstBatch}`, async () => {
     const world = worldAt(firstBatch);
     const engine = await world.open();
     assert.equal(engine.openBatch, firstBatch);

@@ -57,7 +57,7 @@ class Story {
   }
 }
 
-test('a refused batch restores the previous value of every key, however old', async () => {
+test('rolling back a batch refused on a full disk restores the previous value of every key, however old', async () => {
   let restored = 0;
   for (let seed = 1; seed <= 60; seed += 1) {
     const story = new Story(seed);
@@ -81,7 +81,7 @@ test('a refused batch restores the previous value of every key, however old', as
   assert.ok(restored > 60, `${restored} times from the log`);
 });
 
-test('only the first refused batch is undone from the log, because later ones save the old records', async () => {
+test('on a full disk, only the first rollback rereads the log; later ones use old records kept in memory', async () => {
   const world = new World();
   const events = new RecordingListener();
   const engine = await world.open(OPTIONS, events);

@@ -56,7 +56,7 @@ function sizeOf(world: World, path: string): number {
   return world.disk.inspect().find((file) => file.path === path)?.sizeBytes ?? 0;
 }
 
-test('after a clean shutdown, a truncated last segment fails startup, and a salvage reports it once', async () => {
+test('after a clean shutdown, a truncated last log segment fails startup, and salvage reports the loss', async () => {
   const closed = await stopped();
   const path = last(closed);
   const sizeBytes = sizeOf(closed, path);
@@ -116,7 +116,7 @@ test('a last segment replaced by a valid one from another directory fails startu
   await assert.rejects(world.open(), { name: 'DamageError', path });
 });
 
-test('a truncated manifest fails startup, unless only its closing frame is lost', async () => {
+test('a truncated manifest fails startup, unless only its clean-shutdown marker is lost', async () => {
   const closed = await stopped(true);
   const image = closed.disk.snapshot();
   const path = manifestName(manifestNumbers(closed.names()).at(-1) as number);

@@ -135,7 +135,7 @@ test('an open snapshot still sees a range that was dropped after it was taken', 
   snapshot.close();
 });
 
-test('dropping several ranges takes one flush, and skips a range that is no longer due', async () => {
+test('deleting several key ranges takes one flush, and skips a range whose precondition no longer holds', async () => {
   const run = new Run(5);
   const engine = await run.world.open(TINY);
   await run.write(engine, 400);

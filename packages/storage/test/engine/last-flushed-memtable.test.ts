@@ -29,7 +29,7 @@ async function flushed(): Promise<{ world: World; engine: Engine }> {
   return { world, engine };
 }
 
-test('the last flushed memtable serves permanent values, but not tombstones or expiring values', async () => {
+test('the last flushed memtable serves reads of values without a TTL, not of tombstones or TTL values', async () => {
   const { engine } = await flushed();
   assert.equal(engine.isInMemory, false);
   assert.deepEqual(

@@ -64,7 +64,7 @@ test('taking a snapshot during a thread-pool sync makes the pending batch durabl
   assert.equal(readValue(await world.open(), 'a'), 'new');
 });
 
-test('expired values above the horizon are not compacted repeatedly', async () => {
+test('expired values that are too recent to purge do not trigger repeated compactions', async () => {
   const world = new World();
   const engine = await world.open({ tierRuns: 2 });
   engine.setPurgeRule(() => ({ horizon: 5, wallMs: world.clock.wallMs() }));
@@ -80,7 +80,7 @@ test('expired values above the horizon are not compacted repeatedly', async () =
   assert.ok(engine.parts.compactor.steps <= steps && steps < 5, `${engine.parts.compactor.steps} steps`);
 });
 
-test('with 8 memtables of unflushed data, writes are refused without effect but deletes succeed', async () => {
+test('with 8 memtables of unflushed data, puts fail with `memory-full` but deletes succeed', async () => {
   const world = new World({ jobMs: [1e6, 1e6] });
   const engine = await world.open({ memtableBytes: 1000, logBytes: 1 << 30 });
   put(engine, keyOf('a'), recordOf(1, 'x'.repeat(9000)));

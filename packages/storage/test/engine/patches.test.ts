@@ -27,7 +27,7 @@ function versionsOf({ disk }: World, directory = ''): [log: number, manifest: nu
   ];
 }
 
-test('a refused batch is undone from the log or from saved records, across flushes and restarts', async () => {
+test('a batch of collection updates refused on a full disk is rolled back, across flushes and restarts', async () => {
   let [fromLog, refusals] = [0, 0];
   for (let seed = 1; seed <= 8; seed += 1) {
     const story = await new PatchScenario(seed).open();
@@ -60,7 +60,7 @@ test('a refused batch is undone from the log or from saved records, across flush
   assert.ok(fromLog > 4, `${fromLog} of ${refusals} refusals were undone from the log`);
 });
 
-test('a refused batch is undone from saved records while disk space is low', async () => {
+test('when disk space is low, a refused batch is rolled back from memory without rereading the log', async () => {
   const story = await new PatchScenario(1).open();
   story.change(30);
   story.engine.commitNow();
@@ -90,7 +90,7 @@ test('a snapshot does not see later patches', async () => {
   story.check('beside the snapshot');
 });
 
-test('a crash at any disk operation leaves whole batches, and typed records only in files of version 3', async () => {
+test('after a crash at any point, batches are atomic and files with collections have format version 3', async () => {
   let isOver = false;
   for (let operation = 1; !isOver; operation += 1) {
     const story = await new PatchScenario(3).open({ segmentBytes: 1500 });
@@ -121,7 +121,7 @@ test('a crash at any disk operation leaves whole batches, and typed records only
   }
 });
 
-test('a directory keeps format version 2 until its first typed record, and version 3 from then on', async () => {
+test('a directory keeps format version 2 until its first collection is written, then uses version 3', async () => {
   const story = await new PatchScenario(4).open();
   const { world } = story;
   put(story.engine, keyOf('string'), recordOf(1, 'value'));
@@ -142,7 +142,7 @@ test('a directory keeps format version 2 until its first typed record, and versi
   assert.deepEqual(versionsOf(world), [3, 3]);
 });
 
-test('the first typed record is refused if there is no disk space for a segment of format version 3', async () => {
+test('the first collection write is refused if the disk has no space for a log segment in the new format', async () => {
   const story = await new PatchScenario(5).open({ aheadBytes: 2000 });
   const { engine, world } = story;
   put(engine, keyOf('string'), recordOf(1, 'value'));
@@ -154,7 +154,7 @@ test('the first typed record is refused if there is no disk space for a segment 
   assert.equal(readRecord(engine, keyOf('key 0')), undefined);
 });
 
-test('a salvage skips the patches whose base was lost, and keeps the last complete version', async () => {
+test('salvage recovery skips the delta records that follow a lost one, and keeps the last complete value', async () => {
   const story = await new PatchScenario(7).open({ segmentBytes: 1 << 20 });
   const { engine, world } = story;
   const ends: number[] = [];

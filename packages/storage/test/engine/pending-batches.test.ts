@@ -14,7 +14,7 @@ function pendingOf(engine: Engine, key: string): number {
   return view.pendingBatch;
 }
 
-test('a read stays pending until replication commits its batch, even after a flush', async () => {
+test('a written key is reported as uncommitted until replication commits its batch, even after a flush', async () => {
   const world = new World();
   const engine = await world.open();
   const agreed = { agreedBatch: engine.durableBatch };

@@ -45,7 +45,7 @@ test('slow flushes delay writers without refusing them, and memory stays bounded
   assert.ok(max < 8 * memtableBytes, `${max} bytes not flushed`);
 });
 
-test('unflushed data stays bounded by refusing writes when commits bypass the write delay', async () => {
+test('if writers ignore backpressure, writes are refused so that memtable memory stays bounded', async () => {
   const memtableBytes = 64 * 1024;
   const world = new World({ jobMs: [3000, 3000] });
   const engine = await world.open({ memtableBytes, segmentBytes: 16 * 1024, codec: 0 });

@@ -148,7 +148,7 @@ test('an idle engine without garbage rewrites nothing, and stops its periodic ch
   assert.deepEqual([flusher.flushedBytes, compactor.steps], before);
 });
 
-test('under a steady load of short-lived values, the tables of a follower stay below 1.8x the live data', async () => {
+test('with a steady load of short-lived values, the SSTables of a follower stay below 1.8x the live data', async () => {
   const store = await new Store().open();
   store.keepsTombstones = true;
   const value = LARGE.repeat(5);
@@ -164,7 +164,7 @@ test('under a steady load of short-lived values, the tables of a follower stay b
   assert.ok(peakBytes < 1.8 * liveBytes, `${peakBytes} bytes of tables for ${liveBytes} live ones`);
 });
 
-test('a manual compaction frees garbage that is below every threshold', async () => {
+test('a manual compaction frees garbage that is too little to trigger an automatic one', async () => {
   const store = await new Store().open();
   await store.write('large', 1200, LARGE);
   await store.wait(MINUTE_MS);
@@ -177,7 +177,7 @@ test('a manual compaction frees garbage that is below every threshold', async ()
   assert.equal(readValue(store.engine, 'large 120'), LARGE);
 });
 
-test('a manual compaction drops tombstones at the bottom once the horizon has passed them', async () => {
+test('a manual compaction drops bottom-level tombstones only once they are older than the GC horizon', async () => {
   const store = await new Store().open();
   store.keepsTombstones = true;
   await store.write('key', 100, 'v');
@@ -203,7 +203,7 @@ test('a manual compaction reports no-space on a full disk, and damaged for a cor
   assert.equal((await store.compact()).state, 'damaged');
 });
 
-test('the log replayed at startup counts towards the logBytes limit', async () => {
+test('log data replayed at startup counts towards the log size limit, so restarts do not grow the log', async () => {
   const world = new World();
   for (let start = 1; start <= 8; start += 1) {
     const engine = await world.open({ logBytes: 100 * KIB });

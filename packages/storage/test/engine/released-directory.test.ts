@@ -38,7 +38,7 @@ function check(engine: Engine): void {
 }
 
 for (const how of ['stopped', 'killed']) {
-  test(`a directory that release ec3adf9 left when ${how} opens with all data, also after new writes`, async () => {
+  test(`a data directory of an earlier release (ec3adf9, ${how}) opens with all data and accepts writes`, async () => {
     const world = worldFromFixture(`ec3adf9/${how}`);
     const first = await world.open();
     check(first);

@@ -55,7 +55,7 @@ class Held {
   }
 }
 
-test('rewriting single tables on a nearly full disk changes no read result or key count', async () => {
+test('compacting single tables on a nearly full disk frees space, and changes no value or key count', async () => {
   let shrunk = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const world = new World({ seed });

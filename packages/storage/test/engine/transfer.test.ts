@@ -86,7 +86,7 @@ function tableFiles(world: World): string[] {
   return world.names().filter((name) => name.startsWith('table-'));
 }
 
-test('an imported range matches the source, lands in the bottom run and survives a restart', async () => {
+test('an imported key range matches the source, is placed in the bottom LSM level and survives a restart', async () => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const from = await sender(seed);
     const world = new World({ seed: -seed });
@@ -136,7 +136,7 @@ test('after a crash at any point of an import, the range is complete or empty, w
   }
 });
 
-test('an import is not installed and leaves no file if its range was written to or is no longer wanted', async () => {
+test('a range import is discarded with its files if it is cancelled or a key in its range is written', async () => {
   const slices = await slicesOf(await sender(3));
   for (const isDue of [true, false]) {
     const world = new World();
@@ -175,12 +175,12 @@ test('hasMinTableBytes reports whether the table blocks of a range reach a given
   assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);
 });
 
-test('the documented example slice decodes as the end marker of one source', () => {
+test('the example transfer message in the documentation decodes as a single end-of-source marker', () => {
   const { extents, sources } = decodeSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
   assert.deepEqual([sources, extents.map(({ sizes }) => sizes)], [1, [[]]]);
 });
 
-test('an import with a typed record raises the format version of the manifest', async () => {
+test('importing a collection raises the format version of the manifest, and importing a string does not', async () => {
   const [from, to] = [new World(), new World()];
   const source = { world: from, engine: await from.open(TINY) };
   const engine = await to.open(TINY);

@@ -29,7 +29,7 @@ test('the global key filter has no false negatives, and under 3 % false positive
   assert.ok(passed > 0 && passed < 20_000 * 0.03, `${passed} of 20000 absent keys pass`);
 });
 
-test('a saturated global key filter is replaced only if most of its keys have been deleted', () => {
+test('a saturated engine-wide Bloom filter is replaced only if most of its keys have been deleted', () => {
   const known = GlobalKeyFilter.forMemory(MEMORY);
   fill(known, 1, BITS / 10);
   assert.equal(known.forEntries(10), known);

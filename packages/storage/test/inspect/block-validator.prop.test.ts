@@ -52,7 +52,7 @@ test('a block from the builder passes validation and yields its keys in order', 
   );
 });
 
-test('a mutated block passes validation only if its keys still ascend', () => {
+test('block validation never accepts a corrupted block whose keys are out of order', () => {
   fc.assert(
     fc.property(keys, fc.nat(), fc.nat(255), (rising, at, value) => {
       const block = build(rising);

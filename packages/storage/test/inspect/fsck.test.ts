@@ -144,7 +144,7 @@ test('fsck reports a table that does not match its file name or its manifest ent
   ]);
 });
 
-test('fsck reports overlapping tables in a run, useless obsolete ranges and ranges marked as damaged', async () => {
+test('fsck reports overlapping tables as an error, and damaged or inconsistent key ranges as warnings', async () => {
   const directory = TestDirectory.make();
   const one = directory.writeTable(1, entriesOf(0, 10));
   const two = directory.writeTable(2, entriesOf(9, 10));

@@ -110,7 +110,7 @@ test('a directory with a flipped byte in any file can still be inspected', async
   }
 });
 
-test('log and manifest reports say whether the file ends cleanly closed, complete or torn', async () => {
+test('inspecting a log or manifest tells a clean close from an unclosed file and from a torn tail', async () => {
   const directory = await healthyDirectory();
   const { disk } = directory;
   assert.equal(inspectManifest(disk, 1).reading?.end, 'closed');

@@ -48,7 +48,7 @@ function keysIn(table: Table, block: TableBlock): Uint8Array[] {
   return keys;
 }
 
-test('blocks cover the file and the key space without gaps, and an offset maps to its key range', () => {
+test('the listed blocks cover the table file and its keys without gaps, and each offset maps to a key range', () => {
   for (let seed = 0; seed < 12; seed += 1) {
     const { table, keys } = make(seed);
     let endBytes = TABLE_HEADER_BYTES;

@@ -11,7 +11,7 @@ const EMPTY = emptyContents({ hashKey0: 1, hashKey1: -2 });
 const all = (edits: readonly VersionEdit[]): ManifestContents =>
   edits.reduce((sum, edit) => applyEdit(sum, edit), EMPTY);
 
-test('edits accumulate without mutating the earlier contents', () => {
+test('applying a manifest edit returns the updated state and does not mutate the previous one', () => {
   const before = all(SAMPLE_EDITS.slice(0, 2));
   const copy = structuredClone(before);
   const after = applyEdit(before, SAMPLE_EDITS[2] as VersionEdit);
@@ -22,7 +22,7 @@ test('edits accumulate without mutating the earlier contents', () => {
   assert.deepEqual([after.hashKey0, after.hashKey1], [1, -2]);
 });
 
-test('an edit with both counts and countChanges applies the changes to the new counts', () => {
+test('a manifest edit with both absolute key counts and deltas applies the deltas to the new counts', () => {
   const edit = {
     counts: new Map([
       [0, 5],
@@ -43,7 +43,7 @@ test('an edit with both counts and countChanges applies the changes to the new c
   );
 });
 
-test('nextTable stays above every added table, even if the edit gives a lower value', () => {
+test('the next table number stays above that of every added table, even if the edit gives a lower one', () => {
   assert.equal(applyEdit(EMPTY, { put: [table(7)], nextTable: 3 }).nextTable, 8);
 });
 
@@ -70,7 +70,7 @@ for (const [what, edit] of REFUSED) {
   });
 }
 
-test('after a lost edit, only the consistent parts of a later edit are applied', () => {
+test('after a manifest edit is lost, the parts of a later edit that depend on it are skipped', () => {
   const contents = all(SAMPLE_EDITS);
   const edit = { put: [table(30)], removed: [5, 77], logFloor: 1, nextTable: 2 };
   const after = applyEdit(contents, applicablePartOf(contents, edit));

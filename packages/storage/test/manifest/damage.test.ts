@@ -68,7 +68,7 @@ function flipped({ image }: Made, offset: number): ReturnType<typeof outcome> {
   return outcome(world);
 }
 
-test('a flipped byte in a cleanly closed manifest is damage at its frame, except in the closing frame', async () => {
+test('a flipped byte fails recovery of a cleanly closed manifest, unless it is in the shutdown marker', async () => {
   const made = await make(true);
   const markAt = made.bytes.length - 32;
   for (let offset = 0; offset < made.bytes.length; offset += 1) {
@@ -93,7 +93,7 @@ test('without a closing frame, a flipped byte in the last edit is reported as a 
   }
 });
 
-test('any flipped byte or truncation of a manifest with only a snapshot is reported as damage', async () => {
+test('any flipped byte or truncation fails recovery of a manifest that has only its initial snapshot', async () => {
   const world = new World();
   const fresh = open(world).manifest;
   await appendAll(world, fresh, SAMPLE_EDITS);
@@ -112,7 +112,7 @@ test('any flipped byte or truncation of a manifest with only a snapshot is repor
   }
 });
 
-test('truncation is damage within the snapshot, and after it discards only the incomplete edits', async () => {
+test('a manifest truncated in its snapshot fails recovery; one truncated later loses only the cut edits', async () => {
   for (const made of [await make(false), await make(true)]) {
     const snapshot = made.entries[0] as ManifestEntry;
     for (let size = 0; size <= made.bytes.length; size += 1) {
@@ -143,7 +143,7 @@ function withForged({ image, bytes, entries }: Made, payload: readonly number[],
   return world;
 }
 
-test('a frame with a valid checksum but a malformed or inconsistent edit is damage, even if it is last', async () => {
+test('a malformed or inconsistent edit with a valid checksum fails recovery, even in the last frame', async () => {
   const made = await make(false);
   const forged: readonly (readonly [readonly number[], number, string])[] = [
     [[99, 1], FRAME_TYPE_ENTRIES, 'an item of a later release'],

@@ -25,7 +25,7 @@ test('an edit round-trips through its encoding', () => {
   );
 });
 
-test('manifest contents and the hash keys round-trip through a snapshot edit', () => {
+test('the manifest state and the hash seed round-trip through an encoded snapshot', () => {
   const secret = fc.integer();
   const tables = fc.uniqueArray(anyManifestTable(fc.nat(500)), { maxLength: 6, selector: ({ meta }) => meta.number });
   fc.assert(

@@ -53,7 +53,7 @@ function assertFound(world: World, allowed: readonly ManifestContents[], what: s
 }
 
 for (const how of SYNC_FAILURES) {
-  test(`any failed sync (${how}) stops the manifest permanently`, async () => {
+  test(`after any failed sync (${how}), the manifest refuses all further edits`, async () => {
     for (let nth = 1; ; nth += 1) {
       const world = new World();
       const { manifest } = open(world, ROLLS);
@@ -74,7 +74,7 @@ for (const how of SYNC_FAILURES) {
   });
 }
 
-test('a sync that fails with a full disk also stops the manifest', async () => {
+test('after a sync fails because the disk is full, the manifest refuses further edits', async () => {
   for (let nth = 1; nth <= SAMPLE_EDITS.length; nth += 1) {
     const world = new World();
     const { manifest } = open(world, ROLLS);
@@ -86,7 +86,7 @@ test('a sync that fails with a full disk also stops the manifest', async () => {
   }
 });
 
-test('any disk error other than a full disk stops the manifest or is harmless', async () => {
+test('after an I/O error fails an edit, later edits are refused, and a restart recovers committed ones', async () => {
   const kinds: readonly OperationKind[] = ['create', 'write', 'rename', 'syncDirectory', 'remove', 'list'];
   for (const kind of kinds) {
     for (let nth = 1; ; nth += 1) {
@@ -103,7 +103,7 @@ test('any disk error other than a full disk stops the manifest or is harmless', 
 });
 
 for (const kind of ['write', 'create'] as const) {
-  test(`a full disk in any ${kind} call refuses at most one edit, and later edits succeed`, async () => {
+  test(`a disk-full error in any ${kind} call fails at most one manifest edit, and later edits succeed`, async () => {
     let refused = 0;
     for (let nth = 1; ; nth += 1) {
       const world = new World({ faults: { shortWrites: 0.5 } });

@@ -135,14 +135,14 @@ async function enumerate(
   return { points, rolls: whole.rolls, violations };
 }
 
-test('after any crash, the manifest has the last durable edit or the one in progress', async () => {
+test('after a crash at any point, the manifest recovers to the last durable edit or the one in progress', async () => {
   const { points, rolls, violations } = await enumerate([]);
   assert.deepEqual(violations, []);
   assert.ok(rolls >= 2, `${rolls} rolls`);
   assert.ok(points > 1500, `${points} points`);
 });
 
-test('crash enumeration detects two planted bugs: an unsynced directory and an unfinished short write', async () => {
+test('the crash test detects two injected bugs: a missing directory sync and an unfinished short write', async () => {
   for (const bug of ['directory-not-synced', 'short-write-not-continued'] as const) {
     const { violations } = await enumerate([bug]);
     assert.ok(violations.length > 0, bug);

@@ -21,7 +21,7 @@ test('a new directory gets random hash keys, which persist across restarts', () 
   assert.notEqual(other.hashKey0, contents.hashKey0);
 });
 
-test('the contents change only once an edit is durable, and every start writes a new manifest', async () => {
+test('an edit becomes visible only once it is durable, and every startup writes a new manifest file', async () => {
   const world = new World();
   const { manifest } = open(world);
   for (const edit of SAMPLE_EDITS) {
@@ -106,7 +106,7 @@ test('the highest-numbered manifest is used, and a temporary file left by a cras
   assert.deepEqual(world.names(), [manifestName(8)]);
 });
 
-test('an old manifest that cannot be deleted is harmless, and is deleted on the next start', async () => {
+test('startup succeeds if the old manifest cannot be deleted, and the next startup deletes it', async () => {
   const world = new World();
   await appendAll(world, open(world).manifest, SAMPLE_EDITS);
   world.disk.faults.failNth('remove');

@@ -10,7 +10,7 @@ import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 
 const padded = (length: number): number => Math.ceil(length / ENTRY_ALIGNMENT) * ENTRY_ALIGNMENT;
 
-test('allocations of any length are aligned, lie inside their chunk, never overlap and never get ref 0', () => {
+test('allocations are aligned, lie inside their chunk, never overlap and never get the null address', () => {
   const random = new SimRandom(1);
   const arena = new Arena(new ChunkPool());
   const marks: { readonly ref: number; readonly length: number; readonly mark: number }[] = [];

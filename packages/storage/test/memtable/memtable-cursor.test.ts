@@ -50,7 +50,7 @@ test('a seek into an empty bucket does not sort the keys of a large bucket', () 
   assert.ok(parts.every(({ sorted }) => sorted.length === 0));
 });
 
-test('a seek sorts only the keys added since the last one, and none after an overwrite', () => {
+test('a memtable seek sorts only the keys added since the previous seek, and an overwrite causes no re-sort', () => {
   const { memtable, names, part } = tagged(10_000);
   assert.deepEqual(namesOf(new MemtableCursor(memtable)), names);
   const before = part.comparisons;
@@ -64,7 +64,7 @@ test('a seek sorts only the keys added since the last one, and none after an ove
 });
 
 for (const earlier of [[], ['earlier']]) {
-  test(`a cursor sorts a large, growing key range in bounded steps, after ${earlier.length} earlier keys`, () => {
+  test(`a cursor sorts a large, growing bucket in bounded steps (${earlier.length} keys in earlier buckets)`, () => {
     const { memtable, names, part } = tagged(12_000);
     for (const name of earlier) write(memtable, 0, name);
     let [pauses, before] = [0, 0];

@@ -313,7 +313,7 @@ function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: 
   return table.overwrite(aimed, dataViewOf(entry), entry.length, batch);
 }
 
-test('overwrite declines a different key with the same hash, and a write that changes the key count', () => {
+test('an in-place overwrite is refused for a colliding key, and between a value and a tombstone', () => {
   const table = new Memtable(11, 22, new ChunkPool());
   const key = keyOf('{tag}abcd');
   const ref = table.stage(key, 0, 2, 1, false);

@@ -105,7 +105,7 @@ test('growing the table preserves refs up to the largest u32', () => {
   check(table, model);
 });
 
-test('a table reuses the cleared array of a released one, and returns it to the pool only if well filled', () => {
+test('a hash table reuses a pooled array, and returns it to the pool only if it used enough of its slots', () => {
   const spares: Uint32Array[] = [];
   const seen = [2000, 2100, 100].map((count) => {
     const table = new RefHashTable(spares);

@@ -41,7 +41,7 @@ test('a full cache admits a block only on its second read', async () => {
   assert.ok(cache.evictions > 0);
 });
 
-test('a record from an uncached block survives the next read', async () => {
+test('a record read from an uncached block is not overwritten by the next read', async () => {
   const engine = await withFullCache();
   const { bytes, start, end } = read(engine, KEYS / 2);
   const copy = bytes.slice(start, end);

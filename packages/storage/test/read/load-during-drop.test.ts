@@ -20,7 +20,7 @@ function inTables({ bucket, position, bytes }: EngineKey): Uint8Array {
   return whole;
 }
 
-test('loading a key that a compaction is dropping waits until the drop ends', async () => {
+test('loading a key from disk waits while a compaction is purging that key, and then succeeds', async () => {
   const world = new World();
   const options = { blockBytes: 256, memoryBytes: 128 * 1024 };
   const first = await world.open(options);

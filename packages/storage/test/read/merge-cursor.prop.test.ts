@@ -32,7 +32,8 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSched
 test('a merge cursor returns the newest entry of each key for any sequence of seeks and steps', () =>
   agree(1500, () => NEVER_NEEDS_DISK));
 
-test('NEEDS_DISK at any point neither loses nor repeats an entry', () => agree(2500, cyclicDiskMisses));
+test('a merge cursor that pauses for a disk read at any point neither loses nor repeats an entry', () =>
+  agree(2500, cyclicDiskMisses));
 
 test('a merge cursor makes progress even if every source call needs a disk read', () =>
   agree(800, () => ALWAYS_NEEDS_DISK));
@@ -47,7 +48,7 @@ test('a source with higher keys is not advanced until the merge reaches them', (
   assert.equal(far.calls, 1);
 });
 
-test('during an interrupted seek, next throws but a new seek is allowed', () => {
+test('while a seek is waiting for a disk read, next() throws but a new seek is allowed', () => {
   const entries = KEYS.map((key) => ({ key, record: new Uint8Array(40) }));
   const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS_NEEDS_DISK)]);
   const [first, second] = KEYS as [Uint8Array, Uint8Array];

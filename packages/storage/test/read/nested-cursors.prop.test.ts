@@ -45,7 +45,7 @@ for (const [name, delaysFrom] of [
   ['when some calls need a disk read', cyclicDiskMisses],
   ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
-  test(`a bounded merge of sorted runs with dropped ranges matches the model, ${name}`, () => {
+  test(`a range-limited merge cursor over sorted runs with deleted ranges matches a reference model, ${name}`, () => {
     const anySources = fc.array(anyEntries, { maxLength: 4 });
     fc.assert(
       fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {

@@ -118,7 +118,7 @@ test('loads beyond the budget of one event-loop turn run in later turns, in FIFO
   assert.equal(world.probe.counts.get('read-on-the-pool'), undefined);
 });
 
-test('a reader that loads again immediately queues behind the waiting readers', async () => {
+test('a reader that issues back-to-back disk reads does not starve the other waiting readers', async () => {
   const { world, engine } = await cold();
   const order: string[] = [];
   readAll(engine, 0);
@@ -141,7 +141,7 @@ test('a reader that loads again immediately queues behind the waiting readers', 
   );
 });
 
-test('if one read exceeds the time budget, each turn reads one key until reads move to the thread pool', async () => {
+test('on a slow disk, each event-loop turn reads only one key until reads move to the thread pool', async () => {
   const at = await cold();
   const { world, engine } = at;
   world.disk.faults.set({ nowMs: 5, laterMs: [1, 1] });
@@ -180,7 +180,7 @@ test('at most 16 reads run concurrently on the thread pool', async () => {
   assert.equal(blocks.diskReads - shared, 100);
 });
 
-test('a load of many keys spans several turns, and pins their blocks even if the cache is too small', async () => {
+test('loading many keys spans several event-loop turns, and pins their blocks even in a tiny cache', async () => {
   for (const cruelty of [0, 0.5]) {
     const at = await cold({ cruelty, seed: 3 }, 32 * 1024);
     const { world, engine } = at;
@@ -200,7 +200,7 @@ test('a load of many keys spans several turns, and pins their blocks even if the
   }
 });
 
-test('a thread-pool load prefetches upcoming keys in parallel, and does not fail if one is damaged', async () => {
+test('a thread-pool read prefetches the next keys in parallel, and tolerates a corrupt prefetched block', async () => {
   const LOAD_MS = 50;
   const { world, engine } = await cold({ cruelty: 1 });
   world.disk.faults.set({ laterMs: [LOAD_MS, LOAD_MS] });

@@ -66,7 +66,7 @@ test('a writer returns its pooled buffer after writing a block that is larger th
   assert.ok(fileOf(world).length > IO_BUFFER_BYTES);
 });
 
-test('a reader takes a buffer on its first read, returns it on release, and can read again', () => {
+test('a read-ahead reader holds a pooled buffer only from its first read until release, and can be reused', () => {
   const bufferPool = new IoBufferPool();
   const world = new World();
   write(bufferPool, world, 'finish');

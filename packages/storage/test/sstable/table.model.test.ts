@@ -182,7 +182,7 @@ test('a large table is split into index partitions of 4,096 entries, each with i
   assert.ok(source.blocks.size < meta.blocks);
 });
 
-test('an index partition also ends when its data reaches the size limit', () => {
+test('a new index partition starts when the data blocks of the current one reach the size limit', () => {
   const random = new SimRandom(6);
   const entries = randomEntries(random, 400, 100_000);
   const world = new World();

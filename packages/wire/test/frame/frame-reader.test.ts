@@ -87,7 +87,7 @@ test('a declared frame length allocates no memory until the payload arrives', ()
   assert.ok(reader.heldBytes <= 1024, `${reader.heldBytes} held`);
 });
 
-test('an unexpected, oversized, missing or duplicate frame fails the stream permanently', () => {
+test('an unexpected, oversized, missing or duplicate frame puts the reader in a permanent error state', () => {
   const hello = frameOf(HELLO, 0, pseudoRandomBytes(20));
   const cases: readonly (readonly [string, readonly Uint8Array[]])[] = [
     ['a message first', [frameOf(MESSAGE, 0, pseudoRandomBytes(5))]],
@@ -117,7 +117,7 @@ test('an unexpected, oversized, missing or duplicate frame fails the stream perm
   }
 });
 
-test('a message frame before allowMessages fails the stream', () => {
+test('a message frame that arrives before the handshake is accepted is a protocol error', () => {
   const reader = new FrameReader();
   reader.feed(joined([frameOf(HELLO, 0, pseudoRandomBytes(20)), frameOf(MESSAGE, 1, pseudoRandomBytes(3))]));
   assert.equal(reader.next(), FRAME_READY);

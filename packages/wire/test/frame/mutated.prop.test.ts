@@ -83,7 +83,7 @@ function chunked(frames: readonly Uint8Array[], random: SimRandom): Uint8Array[]
   return random.chance(0.5) ? [stream] : [stream.subarray(0, middle), stream.subarray(middle)];
 }
 
-test(`the reader delivers only a prefix of the original frames from ${RUNS} mutated streams`, () => {
+test(`in ${RUNS} randomly corrupted streams, the reader never delivers an altered or out-of-order frame`, () => {
   const random = new SimRandom('frames');
   const counts = { whole: 0, broken: 0, unfinished: 0, badHello: 0 };
   for (let run = 0; run < RUNS; run += 1) {

@@ -24,7 +24,7 @@ for (const [kind, messages] of Object.entries(MESSAGES)) {
   });
 }
 
-test('a message is encoded only within its range of the buffer, and decoded without copying', () => {
+test('encoding a message leaves the rest of the buffer untouched, and decoding copies no bytes', () => {
   fc.assert(
     fc.property(anyMessage, fc.nat(9), fc.nat(9), (message, before, after) => {
       const length = messageBytes(message);

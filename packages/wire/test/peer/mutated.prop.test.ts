@@ -76,7 +76,7 @@ function decoded(bytes: Uint8Array): PeerMessage | undefined {
   }
 }
 
-test(`each of ${RUNS} mutated messages is rejected, or re-encodes to the same bytes`, () => {
+test(`in ${RUNS} randomly corrupted messages, the decoder never accepts a non-canonical encoding`, () => {
   const whole = Object.values(MESSAGES).flatMap((messages) =>
     fc.sample(messages, { numRuns: 150, seed: 7 }).map((message) => encodeMessage(message)),
   );
@@ -112,7 +112,7 @@ test(`each of ${RUNS} mutated messages is rejected, or re-encodes to the same by
   assert.ok(refused > RUNS / 4 && read > RUNS / 10, `${refused} refused, ${read} read`);
 });
 
-test('arbitrary bytes after a valid header decode to a message or throw a CodecError', () => {
+test('decoding arbitrary bytes after a valid header throws no error other than CodecError', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: KIND_NUMBERS }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
       const bytes = Uint8Array.of(1, kind, 1, 2, 3, 4, 5, 6, 0, 0, ...rest);

@@ -113,7 +113,7 @@ function feedText(text: string, how: Chunking): ReturnType<typeof feedAll> {
   });
 }
 
-test('a valid stream decodes to its commands however it is split, paused and rewound', () => {
+test('a valid stream decodes to the same commands however it is chunked, paused or re-read', () => {
   fc.assert(
     fc.property(pieces, chunking, (whole, how) => {
       const text = whole.map(({ wire }) => wire).join('');

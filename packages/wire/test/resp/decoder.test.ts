@@ -62,7 +62,7 @@ describe('a stream of array and inline commands', () => {
     }
   });
 
-  test('is decoded when split at any byte and every command is rewound', () => {
+  test('is decoded when split at any byte and every command is pushed back and read again', () => {
     for (const rewind of ['at once', 'later'] as const) {
       for (let cut = 0; cut <= input.length; cut += 1) {
         const { commands } = feedAll(input, [cut], { rewinds: () => rewind });
@@ -302,7 +302,7 @@ describe('decoder memory', () => {
   });
 });
 
-describe('a rewound command', () => {
+describe('a command that is pushed back with rewind()', () => {
   const [first, second] = [respArrayOf('SET', 'k', 'value'), respArrayOf('GET', 'k')];
 
   test('is returned again after each rewind, ahead of input that arrives meanwhile', () => {

@@ -120,7 +120,7 @@ describe('buffer growth', () => {
   });
 });
 
-describe('discard', () => {
+describe('discarding the sent bytes of a reply buffer', () => {
   for (const lent of [true, false]) {
     test(`keeps the unsent bytes at any offset, ${lent ? 'in a new array if the old is in use' : 'in place'}`, () => {
       const whole = KINDS.map(([, , resp2]) => resp2).join('');

@@ -130,7 +130,7 @@ describe('ReplyDecoder', () => {
     assert.throws(() => decoder.next(), /a reply exceeds the size limit/);
   });
 
-  it('waits for the data of a huge declared length without counting it as buffered', () => {
+  it('a huge declared array or bulk length does not count as buffered bytes before its data arrives', () => {
     const decoder = new ReplyDecoder();
     decoder.push(bytesOf(`*${DEFAULT_REPLY_LIMITS.items}\r\n`));
     assert.equal(decoder.next(), undefined);
