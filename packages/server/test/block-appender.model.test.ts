@@ -46,7 +46,7 @@ test('an append changes no earlier byte, and pads the rest of its block with zer
   fc.assert(property, { numRuns: 40 });
 });
 
-test('an append keeps the bytes that a plain write put into its block', (t) => {
+test('a direct append preserves bytes that a buffered write put into the same block', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'torc-append-'));
   t.after(() => rmSync(root, { recursive: true }));
   const file = new FsDisk(root).create('log');

@@ -35,7 +35,7 @@ function world(context: TestContext): World {
 }
 
 for (const clock of ['monotonicMs', 'wallMs'] as const) {
-  test(`after a pause on ${clock}, writes and syncs fail if another process has taken the lock`, async (context) => {
+  test(`after ${clock} jumps, disk writes fail if another process has taken the directory lock`, async (context) => {
     const { lockGuard, disk, losses, pass, heldBy } = world(context);
     const file = disk.create('log');
     const byte = Uint8Array.of(1);

@@ -53,7 +53,7 @@ describe('the capacity of the in-memory disk', () => {
 });
 
 describe('a fenced disk', () => {
-  it('rejects all access once the fence is closed, and keeps earlier writes', async () => {
+  it('after fence(), every call fails or never completes, and earlier writes remain on disk', async () => {
     const below = new MemoryDisk();
     const disk = new FencedDisk(below);
     const file = disk.create('a');

@@ -8,7 +8,7 @@ import { ExecutorError } from '@torc/base/errors';
 import type { EngineJobSettings } from '../src/engine-jobs.ts';
 import { siblingModuleUrl, WorkerExecutor } from '../src/ports/executor-worker.ts';
 
-test("a worker loads the engine's job module, and opens the given directory", async (context) => {
+test("a worker thread loads the storage engine's job module, and creates the data directory", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'torc-jobs-'));
   context.after(() => rmSync(directory, { recursive: true }));
   const settings: EngineJobSettings = { root: join(directory, 'data') };

@@ -25,7 +25,7 @@ test('a worker has a small young generation, and an old generation of at least 1
   await executor.close();
 });
 
-test('a warmed-up executor starts no new thread for a job', async () => {
+test('an executor whose threads were started in advance starts no more for its jobs', async () => {
   const executor = new WorkerExecutor({ module, threads: 2 });
   executor.warm();
   executor.warm();
@@ -72,7 +72,7 @@ test('a job module may be given as a package specifier', async () => {
   await executor.close();
 });
 
-test('moduleBeside keeps the file extension, for sources and for built files', () => {
+test("siblingModuleUrl keeps the importer's file extension, whether .ts or .js", () => {
   assert.equal(siblingModuleUrl('file:///a/src/executor-worker.ts', 'jobs'), 'file:///a/src/jobs.ts');
   assert.equal(siblingModuleUrl('file:///a/dist/executor-worker.js', 'jobs'), 'file:///a/dist/jobs.js');
 });

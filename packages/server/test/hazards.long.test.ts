@@ -211,7 +211,7 @@ describe('misbehaving clients', () => {
     assert.deepEqual(await bystander.command('GET', 'limit'), Buffer.from('old'));
   });
 
-  test('expiries beyond 2^31 ms and 2^53 are stored exactly or rejected', async () => {
+  test('SET with a huge expiry either stores it accurately or fails without writing the key', async () => {
     for (const option of ['EX', 'PX', 'EXAT', 'PXAT']) {
       for (const amount of [2 ** 31, 3_000_000_000, 2 ** 41, 2 ** 53 - 1, 2 ** 53 + 2, 2 ** 62, 2 ** 63, 2 ** 70]) {
         await bystander.command('DEL', 'long');

@@ -19,7 +19,7 @@ const ON_SMALL_DISK = 'mount -t tmpfs -o size=512k tmpfs "$1" && exec "$0" --con
 
 const mayMount = spawnSync('unshare', ['--mount', 'sh', '-c', 'mount -t tmpfs tmpfs /tmp']).status === 0;
 
-test('on a full disk the lock is taken from reserved space, or refused without leaving files', {
+test('on a full disk, locking succeeds if space was reserved, and otherwise fails without leaving files', {
   skip: !mayMount && 'no file system can be mounted here: unshare needs root',
 }, (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'torc-full-'));

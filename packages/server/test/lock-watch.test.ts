@@ -31,7 +31,7 @@ async function sight(
   return { ...sighting, looks };
 }
 
-test('a holder whose process can be looked up is judged without polling', async () => {
+test('a lock holder whose process is visible is found alive or dead without polling the lock file', async () => {
   const text = lockFileText(HOLDER);
   assert.deepEqual(await sight(() => text, { state: 'dead' }), { text, alive: undefined, looks: 0 });
   assert.deepEqual(await sight(() => text, { state: 'alive' }), { text, alive: HOLDER, looks: 0 });
@@ -57,6 +57,6 @@ test('a holder counts as dead if its lock file stays unchanged or is removed', a
   });
 });
 
-test('the lock file has the same length for any value of its counter', () => {
+test('the lock file has the same length for any value of its heartbeat counter', () => {
   assert.equal(new Set([0, 9, 10, 1e9].map((beat) => lockFileText({ ...HOLDER, beat }).length)).size, 1);
 });

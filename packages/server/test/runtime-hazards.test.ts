@@ -196,7 +196,7 @@ test('errors specific to hard links map to `io` with an explanation, and others 
   assert.throws(() => asLinkError(new TypeError('a bug'), 'a'), TypeError);
 });
 
-test('a link gives one inode two names, and a directory cannot be linked', (context) => {
+test("a hard link shares the file's inode, and hard-linking a directory fails", (context) => {
   const root = rootFor(context);
   const disk = new FsDisk(root);
   disk.makeDirectory('d');

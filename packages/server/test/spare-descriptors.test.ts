@@ -10,7 +10,7 @@ function outOf(code: 'EMFILE' | 'ENFILE'): Error {
 }
 
 for (const code of ['EMFILE', 'ENFILE'] as const) {
-  test(`on ${code}, an open is retried once per reserved descriptor, and then reported as disk full`, () => {
+  test(`on ${code}, opening a file releases reserved descriptors and retries, and fails when none is left`, () => {
     refillSpareDescriptors();
     let refusals = SPARE_DESCRIPTORS;
     const open = (): string => {
@@ -28,7 +28,7 @@ for (const code of ['EMFILE', 'ENFILE'] as const) {
   });
 }
 
-test('clients get the descriptors that the node does not need, and fewer as tables and peers grow', () => {
+test("the client limit is the open-file limit minus the node's own needs, and falls as tables and peers grow", () => {
   let tables = 0;
   const room = new DescriptorBudget({ engineFiles: () => tables, peers: () => 0, limit: 1000 });
   const atFirst = room.maxClients();

@@ -9,7 +9,7 @@ import { ScanCursors } from '../../src/keys/scan-cursors.ts';
 const key = (n: number): Uint8Array => Buffer.from(`key ${n}`);
 const POSITION = 0xffff_fffe;
 
-test('a cursor at a ring position resumes there without stored state', () => {
+test('a cursor at the start of a hash position resumes there without server-side state', () => {
   const cursors = new ScanCursors(1);
   for (const position of [1, 2 ** 31, 0xffff_ffff]) {
     const cursor = cursors.atPosition(position);
@@ -18,7 +18,7 @@ test('a cursor at a ring position resumes there without stored state', () => {
   }
 });
 
-test('a cursor within a position resumes after its key, but only in the same database', () => {
+test('a cursor among keys of equal hash resumes after its last key, but only in the same database', () => {
   const cursors = new ScanCursors(1);
   const cursor = cursors.atPlace(3, { position: POSITION, key: key(1) });
   assert.ok(Number.isSafeInteger(cursor) && cursor > 0);
@@ -26,7 +26,7 @@ test('a cursor within a position resumes after its key, but only in the same dat
   assert.deepEqual(cursors.start(4, cursor), { position: POSITION });
 });
 
-test('a cursor that was evicted, or predates a restart, resumes at the first key of its position', () => {
+test('a cursor whose state was evicted or lost in a restart resumes at the start of its hash position', () => {
   for (const [count, bytes] of [
     [20_000, 10],
     [200, 64 * 1024],
@@ -48,7 +48,7 @@ test('a cursor from before a restart is not mistaken for a new one', () => {
   assert.deepEqual(now.start(0, before), { position: POSITION });
 });
 
-test('cursors stay valid when the token counter wraps around', () => {
+test('cursors still resume at the right key after their id counter wraps around', () => {
   const cursors = new ScanCursors(15);
   for (let n = 0; n < 300_000; n += 1) {
     const cursor = cursors.atPlace(0, { position: POSITION, key: key(n) });
@@ -57,7 +57,7 @@ test('cursors stay valid when the token counter wraps around', () => {
   }
 });
 
-test('a cursor past the last position ends the scan, and an unknown token restarts its position', () => {
+test('a cursor beyond the hash space ends the scan, and an unknown one restarts at its hash position', () => {
   const cursors = new ScanCursors(1);
   for (const cursor of [2 ** 53, 2 ** 60, 2 ** 64]) assert.equal(cursors.start(0, cursor), undefined);
   assert.deepEqual(cursors.start(0, 12_345), { position: 0 });

@@ -30,7 +30,7 @@ test('merging library documents is independent of order and repetition, and surv
   }
 });
 
-test('a malformed document is rejected', () => {
+test('decoding a malformed list of function libraries throws a CodecError', () => {
   const entry = '{"name":"x","stamp":1,"source":"","functions":[]}\n';
   for (const body of ['null\n', '{\n', '{"name":"x"}\n', entry + entry, entry.trimEnd()]) {
     assert.throws(() => decodeLibraries(asciiBytes(`torc functions 1\n${body}`)), CodecError, body);

@@ -23,7 +23,7 @@ test('a source that is truncated or has an unknown encoding gives an error reply
   }
 });
 
-test('a payload is rejected if one library, or all together, exceed their size limit', () => {
+test('a FUNCTION RESTORE payload is rejected if one library, or their total, is over the size limit', () => {
   assert.throws(() => [...decodePayload(encodePayload(['x'.repeat(256 * 1024 + 1)]))], /at most 262144 bytes/);
   const many = Array.from({ length: 17 }, () => 'x'.repeat(256 * 1024));
   assert.throws(() => [...decodePayload(encodePayload(many))], /must not exceed 4194304 bytes/);

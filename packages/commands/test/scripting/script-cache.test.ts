@@ -7,7 +7,7 @@ function fill(cache: ScriptCache, from: 'eval' | 'load', count: number, padding 
   for (let n = 0; n < count; n += 1) cache.add({ sha: `${from}${n}`, source: `${from}${n}${padding}` }, from);
 }
 
-test('scripts from EVAL are evicted first, oldest first', () => {
+test('a full cache evicts the oldest EVAL scripts, and keeps those from SCRIPT LOAD', () => {
   const cache = new ScriptCache();
   fill(cache, 'load', 10);
   fill(cache, 'eval', 10_000);

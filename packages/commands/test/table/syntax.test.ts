@@ -9,7 +9,7 @@ function short({ name, type, token, isOptional, isMultiple, arguments: parts }: 
   return `${token === undefined ? '' : `${token}=`}${name}:${type}${inner}${isOptional ? '?' : ''}${isMultiple ? '+' : ''}`;
 }
 
-test('the parser handles names, types, tokens, optional arguments, choices and blocks', () => {
+test('the command syntax parser handles names, types, tokens, optional arguments, choices and blocks', () => {
   for (const [syntax, wanted] of [
     ['', ''],
     ['key value', 'key:key value:string'],

@@ -92,7 +92,7 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
     assert.equal(await other.command('EXISTS', 'half'), 0);
   });
 
-  test('at the limit a new connection gets an error and is closed, until another disconnects', async () => {
+  test('at the connection limit, new clients are rejected until an existing one disconnects', async () => {
     await untilNumber('visitors are forgotten', 30_000, clients, (count) => count === sockets.size + 1);
     while (sockets.size + 1 < MAX) await open();
     await untilNumber('the server is full', 30_000, clients, (count) => count === MAX);

@@ -93,7 +93,7 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
   });
 }
 
-test('clients that do not read are evicted to make room for others, and NO-EVICT clients last', {
+test('clients with unread replies are evicted to free memory, and NO-EVICT clients are evicted last', {
   skip: skipUnlessTorc,
 }, async () => {
   await using torc = await TorcProcess.start();

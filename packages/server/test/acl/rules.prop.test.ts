@@ -74,7 +74,7 @@ test('dropping overridden rules changes no permission', () => {
   );
 });
 
-test('a user is unlimited only with all commands, keys, channels and databases', () => {
+test('a user counts as unrestricted only if allowed all commands, keys, channels and databases', () => {
   const isUnlimited = (rules: string): boolean =>
     new Rights(applyRules(INITIAL_DEFAULT_USER, rules.split(' '), strict), catalog).isUnlimited;
   for (const rules of ['on', '+get', 'resetkeys %R~* %W~*', '-@all (+@all ~* &*)'])
@@ -83,7 +83,7 @@ test('a user is unlimited only with all commands, keys, channels and databases',
     assert.ok(!isUnlimited(rules), rules);
 });
 
-test('rules for unsupported commands are kept and reported, and a file may also name unknown commands', () => {
+test('rules for unsupported commands are reported as ineffective, and only a file may name unknown ones', () => {
   const user = applyRules(
     NEW_USER,
     '+hset +@hash +pfdebug +get +select|1 -xgroup|create -script|debug -client|tracking +@read'.split(' '),

@@ -31,7 +31,7 @@ test('merging is commutative, associative and idempotent', () => {
   );
 });
 
-test('a change or deletion wins over every entry that its node knew, regardless of the clock', () => {
+test('a change to a user wins the merge with the state that it was made on, whatever the clock says', () => {
   fc.assert(
     fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
       const after = withUserChanges(before, new Map([[who, now]]), nextStamp(before, wallMs));

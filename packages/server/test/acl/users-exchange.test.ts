@@ -150,7 +150,7 @@ test('after the faults end, all nodes have the same users, no change is lost, an
   }
 });
 
-test('the convergence check detects an exchange that never retries', async () => {
+test('the test of user replication fails if nodes never resend lost messages', async () => {
   const verdicts = await Promise.all([1, 2, 3, 4, 5].map((seed) => converges(new World(seed, true))));
   assert.ok(verdicts.includes(false));
 });
@@ -166,7 +166,7 @@ test('a change is acknowledged once every connected node has it', async () => {
   );
 });
 
-test('a starting node has caught up once it has heard from every live peer', async () => {
+test('a starting node finishes syncing users as soon as every reachable peer has answered', async () => {
   const world = new World(1);
   world.troublePercent = 0;
   await world.scheduler.settle(world.node(1).users.setUser('u', ['on']));

@@ -42,7 +42,7 @@ test('no users file is written if there are no settings and no changes', async (
   assert.deepEqual([directory.disk.list(''), users.needsPassword], [[], false]);
 });
 
-test('a restart with the same settings keeps later changes, and a changed setting wins', async () => {
+test('a password set at run time survives a restart, unless requirepass has changed', async () => {
   const directory = new Directory();
   await (await directory.start({ password: 'one' })).setUser('default', ['resetpass', '>two']);
   const again = await directory.start({ password: 'one' });
@@ -58,7 +58,7 @@ test('a node with requirepass never starts without a password', async () => {
   assert.deepEqual([again.needsPassword, accepts(again, 'default', 'one')], [true, true]);
 });
 
-test('a restart without the earlier ACL settings grants no additional access', async () => {
+test('removing ACL settings before a restart keeps the stored users and the need for a password', async () => {
   using files = new SecretFiles();
   const directory = new Directory();
   await directory.start({ aclFile: files.write('acl', 'user default off\nuser a on >a\n') });
@@ -140,7 +140,7 @@ test('a saved ACL file has mode 0600, and does not count as a change at the next
   assert.equal(namesOf(await directory.start({ aclFile })), 'default');
 });
 
-test('a new data directory with outdated settings restores no deleted user or old password', async () => {
+test('a member that rejoins with an empty disk and old settings revives no deleted user or old password', async () => {
   using files = new SecretFiles();
   const settings = { aclFile: files.write('acl', 'user a on >a\n'), password: 'old' };
   const member = await new Directory().start(settings);
@@ -167,7 +167,7 @@ test("on a full disk a local change is rejected, while a peer's change applies a
   assert.equal(namesOf(await directory.start()), 'b default');
 });
 
-test('rules from a newer release grant no rights, and are replicated unchanged', async () => {
+test('a user with a rule that this release does not know cannot log in, and is stored unchanged', async () => {
   const users = await new Directory().start();
   const bytes = Buffer.from('torc users 1\nuser 5 a on nopass +@all ~* only-on-mondays\n');
   await users.merge(bytes);

@@ -6,7 +6,7 @@ import { sendCommandLine, textOf } from '@torc/testkit/clients/acl-client';
 import { InProcessRing } from '../support/in-process-ring.ts';
 import { BlockedClients } from './blocked-clients.ts';
 
-test('if commands queued behind a blocked one fill the input buffer, it fails and they run', async () => {
+test('a blocking command fails when the commands behind it fill the input buffer, and these then run', async () => {
   await using clients = await BlockedClients.start('standalone');
   const { client, reply } = await clients.block('BLPOP list 0');
   const key = 'k'.repeat(60_000);

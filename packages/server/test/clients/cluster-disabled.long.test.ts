@@ -82,7 +82,7 @@ describe('--cluster-enabled no', { skip: skipUnlessTorc }, () => {
     assert.equal(range?.slice(2).length, 3);
   });
 
-  test('settings for cluster clients are rejected', async () => {
+  test('startup rejects --redirect moved and --key-scope node', async () => {
     await assert.rejects(TorcProcess.start(...FLAGS, '--redirect', 'moved'), /--redirect moved is for cluster clients/);
     await assert.rejects(TorcProcess.start(...FLAGS, '--key-scope', 'node'), /--key-scope node is for cluster clients/);
   });

@@ -37,7 +37,7 @@ function worseThan(worst: (cell: MatrixCell) => MatrixCell['verdict'], cells: re
   return cells.filter((cell) => VERDICTS.indexOf(cell.verdict) > VERDICTS.indexOf(worst(cell))).map(cellText);
 }
 
-test('cluster clients recover on a ring as on Redis Cluster, and fare better while no node crashes', {
+test('cluster clients tolerate node failures and topology changes at least as well as on Redis Cluster', {
   skip,
 }, async (t) => {
   await using ring = await startTorc();
@@ -47,7 +47,7 @@ test('cluster clients recover on a ring as on Redis Cluster, and fare better whi
 });
 
 if (isWhole) {
-  test('cluster clients on a real Redis Cluster meet the baseline that the ring is held to', {
+  test('a real Redis Cluster meets the client recovery baseline against which Torc is compared', {
     skip: skip || redisServerMissing,
   }, async (t) => {
     await using cluster = await startRedis();

@@ -36,12 +36,12 @@ async function runPrograms(ports: readonly number[], meanwhile: () => Promise<vo
   }
 }
 
-test('rate limits and locks hold on a standalone node', options, async () => {
+test('third-party rate limiter and lock libraries work on a standalone node', options, async () => {
   await using torc = await TorcProcess.start();
   await runPrograms([torc.port, torc.port], () => Promise.resolve());
 });
 
-test('rate limits and locks hold on a ring whose leader is killed', options, async () => {
+test('third-party rate limiter and lock libraries keep working when a leader is killed', options, async () => {
   await using ring = await TorcRing.start(3, undefined, '--unsharded', '1-15');
   await ring.waitUntilBalanced();
   // Kill the leader of database 1, which django-redis uses. It also leads a third of database 0.

@@ -58,7 +58,7 @@ describe('on a standalone node', () => {
     assert.ok(chiSquare < 72, `${commands.at(-1)}: ${counts.join(' ')}`);
   }
 
-  test('random picks are uniform, also among expired fields', async () => {
+  test('SRANDMEMBER, SPOP and HRANDFIELD pick uniformly, even if many hash fields have expired', async () => {
     const sadd = `SADD s ${names(20).join(' ')}`;
     await ask(sadd);
     await ask('HSET h', ...names(20).flatMap((field) => [field, 'v']));
@@ -101,7 +101,7 @@ describe('on a standalone node', () => {
     assert.deepEqual(texts(await ask('SMEMBERS s')), sorted);
   });
 
-  test('a reply beyond the limit is an error, and deletes nothing', async () => {
+  test('a command whose reply would exceed the size limit fails, and deletes nothing', async () => {
     for (const field of names(34)) await ask('HSET h', field, MEGABYTE);
     await ask('SADD s a');
     assert.match(line(await ask('HGETALL h')).slice(0, 100), TOO_LONG);
@@ -133,7 +133,7 @@ describe('on a standalone node', () => {
     assert.deepEqual(await answers('HDEL h live old9 old99', 'EXISTS h'), ['3', '0']);
   });
 
-  test('a hash expires with its last field, also after its key has been changed', async () => {
+  test('a hash expires with its last field, even after PEXPIREAT, COPY, PERSIST or RENAME', async () => {
     // Time stands still in a script.
     const script =
       `HSETEX a PX 30 FIELDS 1 f v;PEXPIREAT a ${FAR_MS};COPY a b;PERSIST b;RENAME b c;COPY a kept;HSET kept g v`
@@ -166,7 +166,7 @@ describe('on a ring', () => {
   });
   after(() => talk[Symbol.asyncDispose]());
 
-  test('all keys of a command, including those of patterns, must be in one slot', async () => {
+  test('keys or SORT patterns that span several slots get CROSSSLOT', async () => {
     await talk.ask('SADD a 1 2', 'MSET {a}1 9 {a}2 8');
     const patterns = ['BY w*', 'GET {b}*', 'GET *{a}', 'GET {a*}', 'GET {}{a}*', 'STORE b'];
     const commands = ['SUNION a b', 'SINTERCARD 2 a b', 'SDIFFSTORE b a', 'SMOVE a b 1'];

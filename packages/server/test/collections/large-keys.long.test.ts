@@ -44,7 +44,7 @@ describe('large collections', () => {
     assert.ok(bytes > COUNT * 200 && bytes < COUNT * 250, `${bytes} bytes`);
   });
 
-  test('during a long command, other keys are served, and writes to its key wait', async () => {
+  test('while a large list is copied, other keys are served, and writes to the list wait', async () => {
     await using node = await StandaloneNode.start();
     using client = await RawClient.connect(node.port);
     using other = await RawClient.connect(node.port);
@@ -86,7 +86,7 @@ describe('large collections', () => {
     await assertWhole(client, 'list');
   });
 
-  test('on a ring, long commands run at the leader, and SCAN filters by type', async () => {
+  test('on a ring, COPY of a large list is complete, and SCAN TYPE finds the copies', async () => {
     await using ring = await InProcessRing.start();
     using client = await RawClient.connect(ring.port);
     for (const tag of ['{a}', '{b}', '{c}']) {

@@ -21,7 +21,7 @@ async function fill(client: RawClient): Promise<void> {
   );
 }
 
-test('list pushes and pops cost no more after the elements have been replaced twice', async () => {
+test('the cost of RPUSH and LPOP stays bounded while a list is used as a queue', async () => {
   await using node = await StandaloneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);
@@ -33,7 +33,7 @@ test('list pushes and pops cost no more after the elements have been replaced tw
   }
 });
 
-test('a change in the middle of a list writes one tree path, and LINDEX reads one', async () => {
+test('a change in the middle of a large list writes only a few pages, and LINDEX reads at most three', async () => {
   await using node = await StandaloneNode.start();
   using client = await RawClient.connect(node.port);
   await fill(client);

@@ -53,7 +53,7 @@ describe('streams on a standalone node', () => {
     assert.match((await ask('XADD s * a b')).text ?? '', /exhausted/);
   });
 
-  test('approximate trimming removes multiples of 100 entries, up to LIMIT, and an empty stream stays', async () => {
+  test('XTRIM ~ removes multiples of 100 entries up to LIMIT, and keeps the key of an emptied stream', async () => {
     await fill(750);
     const trims = [
       'MAXLEN ~ 651',
@@ -75,7 +75,7 @@ describe('streams on a standalone node', () => {
     assert.deepEqual(await answers('XADD s 3 a b', 'XTRIM s MAXLEN ~ 2', 'XTRIM s MINID ~ 3'), ['3-0', '0', '21']);
   });
 
-  test('the lag of a group is 0 after it has read what a trim has left', async () => {
+  test("a consumer group's lag is 0 once it has read all entries that remain after XTRIM", async () => {
     await fill(5);
     await answers('XGROUP CREATE s g 0', 'XREADGROUP GROUP g c COUNT 1 STREAMS s >', 'XTRIM s MAXLEN 2');
     assert.match(line(await ask('XINFO GROUPS s')), /"lag" :"2"/);
@@ -83,7 +83,7 @@ describe('streams on a standalone node', () => {
     assert.match(line(await ask('XINFO GROUPS s')), /"entries-read" :"5" \$"lag" :"0"/);
   });
 
-  test('ACKED and DELREF work on more entries than one slice holds', async () => {
+  test('XACKDEL and XTRIM apply ACKED and DELREF correctly to thousands of entries', async () => {
     await fill(3000);
     await answers('XGROUP CREATE s g 0', 'XGROUP CREATE s h 1-2499', 'XREADGROUP GROUP g c STREAMS s >');
     const evenIds = Array.from({ length: 1500 }, (_, n) => `1-${2 * n}`);
@@ -108,7 +108,7 @@ describe('streams on a standalone node', () => {
     assert.equal(line(keys), '*[$"a" $"b"]');
   });
 
-  test('a long stream with many pending entries costs few lookups, and stays valid', async () => {
+  test('commands on a long stream with many pending entries read few pages, and leave it consistent', async () => {
     await fill(6000);
     await answers('XGROUP CREATE s g 0', 'XGROUP CREATE s h 0');
     for (const reader of ['g ann COUNT 2500', 'g bob', 'h ann']) await ask(`XREADGROUP GROUP ${reader} STREAMS s >`);

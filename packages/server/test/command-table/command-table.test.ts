@@ -81,7 +81,7 @@ describe('the command table', () => {
     });
   }
 
-  test('no command with keys has a separate ring implementation, except TORC.EXPLAIN', () => {
+  test('commands with keys use the same handler on a ring and standalone, except TORC.EXPLAIN', () => {
     const twice = EVERY_ROW.filter(({ keys, onRing }) => keys[0] > 0 && onRing !== undefined).map(({ name }) => name);
     // TORC.EXPLAIN has a separate cluster implementation because it describes all replicas.
     assert.deepEqual(twice, ['torc.explain']);

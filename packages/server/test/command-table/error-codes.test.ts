@@ -16,7 +16,7 @@ test('the runbook covers every error code in errors.md', () => {
   assert.deepEqual([...codes].toSorted(), [...codesIn('operating/runbook.md')].toSorted());
 });
 
-test('errors.md documents the code of every refusal', () => {
+test('errors.md documents every error code with which a node rejects a command', () => {
   const codes = codesIn('reference/errors.md');
   for (const code of Object.values(REFUSAL_CODES)) assert.ok(codes.has(code), code);
 });

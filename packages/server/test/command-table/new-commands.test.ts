@@ -55,7 +55,7 @@ describe('on a ring', () => {
   beforeEach(() => talk.stopIntercepting());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('a command across slots reaches each leader', async () => {
+  test('a newly defined multi-key command is split among the leaders of its keys', async () => {
     const rangeIds = new Set<number>();
     talk.node.leaders.interceptor = ({ rangeId }, _ended, carry) => {
       rangeIds.add(rangeId);
@@ -66,14 +66,14 @@ describe('on a ring', () => {
     assert.deepEqual(await talk.ask('EXISTS a b c d'), [':"3"']);
   });
 
-  test('a blind write keeps its reply in a failover, may become a hint, and may be in a cross-slot MULTI', async () => {
+  test('a new unconditional write command works leaderless, in a cross-slot MULTI and across a failover', async () => {
     assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
     assert.equal(talk.node.server.runner.hintableKeys(encodeForwarded(argsFrom(['MCLEAR', 'e']), 0, 2))?.length, 1);
     talk.endAll({ outcome: 'done', disks: 2 });
     assert.deepEqual(await talk.ask('MCLEAR a b'), ['+"OK"']);
   });
 
-  test('numkeys decides which arguments are routed', async () => {
+  test('only the arguments that numkeys counts are treated as keys for routing', async () => {
     await talk.ask('MCLEAR {t}a {t}b');
     const replies = await talk.ask('COUNT 2 {t}a {t}b other', 'COUNT 3 {t}a {t}b other', 'COUNT 0 x', 'COUNT 9 x');
     assert.deepEqual(
@@ -82,7 +82,7 @@ describe('on a ring', () => {
     );
   });
 
-  test('COMMAND describes numkeys as Redis does', async () => {
+  test('COMMAND GETKEYS and COMMAND INFO describe a command with a numkeys argument as Redis does', async () => {
     const [keys, info] = await talk.ask('COMMAND GETKEYS COUNT 2 a b other', 'COMMAND INFO COUNT');
     assert.equal(keys, (await talk.ask('COMMAND GETKEYS MGET a b'))[0]);
     assert.match(info ?? '', /movablekeys.*index\W+1\b.*keynum\b.*keynumidx\W+0\b.*firstkey\W+1\b.*keystep\W+1\b/);

@@ -79,7 +79,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     });
   }
 
-  test('a large hash whose fields all expire is restored in slices, and expires with its last field', async () => {
+  test('RESTORE of a large hash keeps the expiry of each field, and the key expires with the last one', async () => {
     const fields = Array.from({ length: 5000 }, (_, at) => `field ${at}`);
     await runCommand(
       torc,
@@ -135,7 +135,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     }
   });
 
-  test('a damaged payload with a valid checksum is rejected, or gives a key that can be dumped again', async () => {
+  test('RESTORE of a corrupt payload with a valid checksum either fails cleanly or creates a valid key', async () => {
     const random = new SeededRandom(37);
     for (const line of [
       'XADD s 1-1 a 1',
@@ -162,7 +162,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     assert.deepEqual(new Set(outcomes), new Set(['no error', 'ERR Bad data format']));
   });
 
-  test('TORC.SCAN rejects a cursor with which SCAN would repeat keys', async () => {
+  test('TORC.SCAN rejects an expired cursor, whereas SCAN accepts it and repeats keys', async () => {
     await runCommand(torc, 'SELECT', 1);
     await runCommand(torc, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`{tag}${at}`, 'v']).flat());
     const page = async (name: string, cursor: number, count: number): Promise<[number, number]> => {
@@ -176,7 +176,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     assert.match(await errorOf('TORC.SCAN', String(cursor + 1000)), /cursor has expired/);
   });
 
-  test('TORC.DUMP returns the payload in parts, until the key changes', async () => {
+  test('TORC.DUMP returns the DUMP payload in chunks, and null if the key changes between chunks', async () => {
     await writeEveryType(torc);
     await runCommand(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
     for (const key of ['stream:large', 'list:large', 'hash:large', 'string:47']) {

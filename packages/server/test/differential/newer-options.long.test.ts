@@ -60,7 +60,7 @@ describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => 
     test(`agree on streams after ${name}`, () => assertSame(2, ['XADD s 5 a b', 'XGROUP CREATE s g $', ...commands]));
   }
 
-  test('keep the same number of large entries with MAXLEN ~', () => {
+  test('keep the same number of large stream entries after trimming with MAXLEN ~', () => {
     const adds = Array.from({ length: 12 }, () => `XADD s MAXLEN ~ 5 1-* f ${'x'.repeat(5000)}`);
     return assertSame(2, [...adds, 'XLEN s', 'XTRIM s MAXLEN ~ 0 LIMIT 2', 'XTRIM s MINID ~ 1-11']);
   });
@@ -81,7 +81,7 @@ describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => 
     }
   });
 
-  test('wake XREAD + with the last entry', async () => {
+  test('return the same entry to a blocked XREAD with the ID + when two entries are added at once', async () => {
     using reader = await ConnectionPair.open(node.port, redis.port, 2);
     using writer = await ConnectionPair.open(node.port, redis.port, 2);
     const read = reader.one('XREAD', 'BLOCK', '0', 'STREAMS', 'new', '+');

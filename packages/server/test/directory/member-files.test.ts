@@ -9,7 +9,7 @@ import { encodeBootList } from '@torc/node/membership/boot-list';
 import { FsDisk } from '../../src/ports/disk-fs.ts';
 import { damagedMemberFiles } from '../../src/directory/member-files.ts';
 
-test('each truncated membership file is reported by name, and no intact one is', async (context) => {
+test("the check of a member's files reports each truncated file by path, and no intact one", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const disk = new FsDisk(folder);

@@ -30,7 +30,7 @@ for (const [name, bytes] of [
   ['cluster/members', asciiBytes(withChecksum('torc members 7\nanything else\n'))],
   ['cluster/starts', laterStarts()],
 ] as const) {
-  test(`${name} from a later release is rejected for its version, unless its checksum is wrong`, async () => {
+  test(`${name} in a newer format is reported as unsupported, or as damaged if its checksum is wrong`, async () => {
     assert.match(await problemWith(name, bytes), /has format version 7, which this release cannot read/);
     assert.match(await problemWith(name, bytes.with(bytes.length - 2, (bytes.at(-2) ?? 0) ^ 1)), /is damaged/);
   });

@@ -10,7 +10,7 @@ import { outcomeOf } from '@torc/testkit/clients/outcome-of';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 for (const level of ['quorum', 'strict'] as const) {
-  test(`a delete at level ${level} does not disturb 4096 writes in flight`, { timeout: 300_000 }, async () => {
+  test(`a ${level} delete does not make 4096 concurrent puts end as unknown`, { timeout: 300_000 }, async () => {
     await using ring = await TorcRing.start(3);
     const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(1).port}`], timeoutMs: 20_000 });
     await store.put('{a}', 'warm');

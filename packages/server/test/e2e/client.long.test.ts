@@ -51,7 +51,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     assert.deepEqual(await store.get(''), Buffer.alloc(0));
   });
 
-  test('a write with a context supersedes the versions that were read', async () => {
+  test('a put that passes the version vector from a read replaces the versions that were read', async () => {
     const store = await connect();
     await store.put('ctx', 'one');
     const { context, values } = await store.read('ctx');
@@ -100,7 +100,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     assert.ok(offered === 'not-seen' || has('unsupported')(offered), String(offered));
   });
 
-  test('a scan returns every key, or fails as unsupported', async () => {
+  test('a prefix scan returns all matching keys, unless the server does not support scans', async () => {
     const store = await connect({ bucket: 7 });
     const wanted = Array.from({ length: 30 }, (_, n) => `s${n}`);
     await Promise.all(wanted.map((key) => store.put(key, 'v')));
@@ -117,7 +117,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
     assert.deepEqual([...keys].sort(), wanted.toSorted());
   });
 
-  test('a session reads its own writes at level one', async () => {
+  test('a session reads its own writes at consistency level ONE', async () => {
     const session = (await connect({ readLevel: 'one', writeLevel: 'one' })).session();
     for (let n = 0; n < 50; n += 1) {
       await session.put('mine', String(n));
@@ -152,7 +152,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
 });
 
 describe('the client and a standalone node', { skip: skipUnlessTorc }, () => {
-  test('levels and write ids work, and the client connects only to the configured address', async () => {
+  test('consistency levels and write ids work, and the client connects only to the configured address', async () => {
     await using node = await TorcProcess.start();
     await using tunnel = await Relay.to(() => node.port);
     const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });

@@ -81,7 +81,7 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
     assert.match(info.get('db0') ?? '', new RegExp(`^keys=${KEYS},`));
   });
 
-  test('TORC.EXPLAIN lists the places that a read searched', async () => {
+  test('TORC.EXPLAIN lists the memtable, tables and blocks that a read searched', async () => {
     const lines = await client.command('TORC.EXPLAIN', 'key 77');
     assert.ok(Array.isArray(lines));
     const text = lines.map((line) => textOf(line)).join('\n');

@@ -33,7 +33,7 @@ function placeFor(context: TestContext): Place {
   return { folder, keep };
 }
 
-test('a second container on the directory is refused while the first runs, which loses no data', {
+test('a second container cannot open a data directory in use, and the first container loses no data', {
   skip,
   timeout: 120_000,
 }, async (context) => {

@@ -16,7 +16,7 @@ async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
 for (const commit of ['ec3adf9', '1dd33f72']) {
   const { checkout, missing } = installRelease(commit);
 
-  test(`release ${commit} reads strings, and refuses a directory with a hash`, {
+  test(`the older release ${commit} opens a directory of strings, but rejects one that contains a hash`, {
     skip: skipUnlessTorc || missing,
   }, async () => {
     await using node = await TorcProcess.start();

@@ -52,7 +52,7 @@ describe('INFO', () => {
     assert.match((await infoOf(client)).get('db0') ?? '', /^keys=2,expires=\d+/);
   });
 
-  test('the memory peak is retained, and changes are counted since the last SAVE', async () => {
+  test('used_memory_peak covers earlier usage, and rdb_changes_since_last_save resets at each SAVE', async () => {
     using client = await RawClient.connect(torc.port);
     const changes = (): Promise<number> => infoNumber(client, 'rdb_changes_since_last_save');
     const usedBytes = await infoNumber(client, 'used_memory');

@@ -29,7 +29,7 @@ describe('monitoring a standalone node', { skip: skipUnlessTorc }, () => {
   before(async () => (torc = await TorcProcess.start('--metrics-port', '0')));
   after(() => torc.remove());
 
-  test('the first error of each kind fires its alert', { skip: promtoolMissing }, async () => {
+  test('the first disk-full, corruption or I/O error fires its alert', { skip: promtoolMissing }, async () => {
     const silent = alertsThatDoNotFire(await scrape(torc), [
       { alert: 'TorcDiskFull', series: 'torc_errors_total{code="DISKFULL"}' },
       { alert: 'TorcDiskFull', series: 'torc_batches_refused_total' },

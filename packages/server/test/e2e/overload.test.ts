@@ -11,7 +11,7 @@ import { until } from '@torc/testkit/until';
 
 const KEYS = 20;
 
-test('under overload, each counter equals the number of its INCRs that were not rejected', async () => {
+test('under overload, an INCR that is rejected has no effect, and every other is applied once', async () => {
   await using ring = await InProcessRing.start({ latencyBudgetMs: 1 });
   using client = await RawClient.connect(ring.port);
   const counts = Array.from({ length: KEYS }, () => 0);

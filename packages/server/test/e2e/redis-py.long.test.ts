@@ -105,7 +105,7 @@ describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
     await ring.node(2).restart();
   });
 
-  test('redis-benchmark finishes, or gets a server error, when a node is killed during writes', {
+  test('killing a node during redis-benchmark writes causes at most an error reply, and no hang', {
     skip: noBenchmark,
   }, async () => {
     await waitUntilCaughtUp(ring.nodes);

@@ -97,7 +97,7 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
     }
   });
 
-  test('a scan sees the level-one writes that its own node accepted', async () => {
+  test('KEYS sees a write just made through the same node at consistency level ONE', async () => {
     for (const port of ring.ports) {
       using client = await RawClient.connect(port);
       await client.command('TORC.LEVEL', 'read', 'one', 'write', 'one');
@@ -111,7 +111,7 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
     }
   });
 
-  test('after READONLY or at level one, reads on any node soon return a new write', async () => {
+  test('with READONLY or read consistency ONE, every node eventually returns a new write', async () => {
     for (const port of ring.ports) {
       const [writer, reader] = [clientOf(ring.node(1).port), clientOf(port)];
       for (const how of ['readonly', 'torc.level read one']) {

@@ -37,7 +37,7 @@ async function whileCounting({ port }: TorcProcess, work: () => Promise<void>): 
   await Promise.all([count(), work().finally(() => (state.isDone = true))]);
 }
 
-test('a ring moves from no credentials to a secret, a new secret, certificates and a new CA', {
+test('a running ring switches peer authentication from none to a secret, a new secret, TLS and a new CA', {
   skip: skipUnlessTorc,
 }, async () => {
   using authority = await TestAuthority.make();
@@ -137,7 +137,7 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
   await until('it is named', LIMIT_MS, async () => (await portsFor(plain)).includes(`${three}`) || undefined);
 });
 
-test('a client password alone does not prevent nodes on loopback from joining', { skip: skipUnlessTorc }, async () => {
+test('loopback nodes with only a client password can form a ring', { skip: skipUnlessTorc }, async () => {
   using authority = await TestAuthority.make();
   const [one = 0, two = 0] = await freePorts(2);
   const password = ['--requirepass-file', authority.caFile];

@@ -71,7 +71,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     assert.equal(await redisCliOutput(ring.node(1).port, 'get', 'a'), '1');
   });
 
-  test('a node restored from an old copy of its directory does not vote until it has caught up', async () => {
+  test('a node restored from an old copy of its directory loses its votes until its replicas are rebuilt', async () => {
     const node = ring.node(3);
     await setAll('old');
     await node.stop();
@@ -101,7 +101,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     await Promise.all(ring.nodes.map((each) => waitUntilJoined(each)));
   });
 
-  test('a copy of a running member is refused, on the same ports or on others', async () => {
+  test("a node started from a copy of a running member's directory fails, whichever ports it uses", async () => {
     const { port, pid } = ring.node(3);
     const start = (list: string, at: number): Promise<string> =>
       expectStartFailure(copy, '--node', 'n3', '--peers', list, '--port', String(at));

@@ -102,7 +102,7 @@ describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing 
     assert.equal(await redisCliOutput(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
   });
 
-  test('a bootstrap node that lost its disk refuses to create a second cluster', async () => {
+  test('a --bootstrap node that lost its disk refuses to create a second cluster, but can rejoin', async () => {
     const [founder, second] = members;
     const { folder, port } = founder;
     await founder.kill();

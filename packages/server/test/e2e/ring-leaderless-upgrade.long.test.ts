@@ -59,7 +59,7 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
     await Promise.all(nodes.map((node) => node.remove()));
   });
 
-  test('a node whose peers run that release waits, and reports why to clients and in its log', async (context) => {
+  test('a node with peers on the old release answers UNAVAILABLE, and logs the mismatch', async (context) => {
     await using node = await start(3);
     using client = await RawClient.connect(node.port);
     const clusterId =
@@ -84,7 +84,7 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
     assert.doesNotMatch(node.output, /^torc joined/m);
   });
 
-  test('two incomplete replicas merge to the complete data, and the third changes nothing', async () => {
+  test('after the upgrade, two incomplete replicas merge to the full data, and the third loses none', async () => {
     const [second, third] = await Promise.all([start(2), start(3)]);
     await Promise.all([second.ready(), third.ready()]);
     assert.deepEqual(await found(second), KEYS);

@@ -31,7 +31,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
     await ring[Symbol.asyncDispose]();
   });
 
-  test("a read after the leader's lease has expired gets exactly one correct reply", async () => {
+  test("each pipelined read after the leader's lease has expired gets its value, and no extra reply", async () => {
     for (const port of ring.ports) {
       using client = await RawClient.connect(port);
       await waitForLeaders(client);
@@ -112,7 +112,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
     }
   });
 
-  test('without a majority the surviving replica answers scans, except at level strict', async () => {
+  test('without a majority the surviving replica answers DBSIZE, except at strict consistency', async () => {
     using client = await RawClient.connect(ring.node(1).port);
     await client.command('SELECT', '7');
     await client.command('TORC.LEVEL', 'write', 'all');

@@ -25,7 +25,7 @@ async function eventually(client: RawClient, line: string, reply: string): Promi
   await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply || undefined);
 }
 
-test('a write at level one is immediately visible through the same node, also to INCR', {
+test('a write at consistency level ONE is immediately visible through the same node, also to INCR', {
   skip: skipUnlessTorc,
 }, async () => {
   await using ring = await TorcRing.start(3);
@@ -48,7 +48,7 @@ test('a write at level one is immediately visible through the same node, also to
   }
 });
 
-test('without a majority the last node accepts blind writes, which survive its crash', {
+test('the only surviving node accepts unconditional writes, and keeps them across its own crash', {
   skip: skipUnlessTorc,
 }, async () => {
   await using ring = await TorcRing.start(3);
@@ -91,7 +91,7 @@ test('without a majority the last node accepts blind writes, which survive its c
   assert.ok(Number(await ask(other, 'TTL timed')) > 0);
 });
 
-test('with --without-majority refuse, the last node serves only level one', { skip: skipUnlessTorc }, async () => {
+test('with --without-majority refuse, a minority serves only consistency ONE', { skip: skipUnlessTorc }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--without-majority', 'refuse');
   using client = await RawClient.connect(ring.node(1).port);
   await Promise.all([2, 3].map((number) => ring.node(number).kill()));

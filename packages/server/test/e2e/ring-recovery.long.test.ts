@@ -80,7 +80,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     await assertHeld(3);
   });
 
-  test('a node whose log was salvaged is rebuilt under new placement numbers', async () => {
+  test('a node that restarts with a corrupt commit log has all its replicas rebuilt from its peers', async () => {
     const { folder } = ring.node(3);
     const epoch = (await statusOf(ring.node(1))).ring?.epoch ?? 0;
     await ring.node(3).stop();

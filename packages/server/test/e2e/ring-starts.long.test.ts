@@ -34,7 +34,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
   before(async () => (ring = await TorcRing.start(3)));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('nodes that start together form one cluster, and a duplicate node fails on its ports', async () => {
+  test('nodes that start together form one cluster, and a second n1 fails because its ports are in use', async () => {
     const ids = await Promise.all(ring.ports.map((port) => redisCliOutput(port, 'cluster', 'info')));
     const [one, ...others] = ids.map((info) => /torc_cluster_id:(\S+)/.exec(info)?.[1]);
     assert.match(one ?? '', /^torc-[\da-f]{16}$/);
@@ -47,7 +47,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     });
   });
 
-  test("a member's directory is refused to a standalone node and to another node name", async () => {
+  test("a member's data directory cannot be started as a standalone node or under another node name", async () => {
     const node = ring.node(3);
     const { folder } = node;
     await redisCliOutput(node.port, 'set', 'a', '1');
@@ -133,7 +133,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     for (const port of ring.ports) assert.equal(await redisCliOutput(port, 'get', 'k'), 'v');
   });
 
-  test('a node that is killed and restarted rejoins with a higher boot number', async () => {
+  test('a node that is killed and restarted rejoins, and INFO shows its incremented restart counter', async () => {
     await ring.node(3).kill();
     await ring.waitForFailover();
     assert.equal(await redisCliOutput(ring.node(1).port, 'set', 'late', '1'), 'OK');

@@ -138,7 +138,7 @@ describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing 
     }
   });
 
-  test('levels are per connection, concurrent writes become siblings, and a context supersedes them', async () => {
+  test('consistency levels are per connection, and a put with a version vector resolves conflicts', async () => {
     const redis = single(ring.node(1).port);
     const other = single(ring.node(2).port);
     assert.deepEqual(await redis.call('torc.level', 'read', 'all', 'write', '2'), ['read', 'all', 'write', '2']);

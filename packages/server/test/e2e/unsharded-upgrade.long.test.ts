@@ -27,7 +27,7 @@ async function verdictAt(node: TorcProcess): Promise<string | undefined> {
   return (JSON.parse(json) as DatabaseStatus[])[1]?.use?.verdict;
 }
 
-test('whole-database commands work in a mixed-version ring, which reports multi-slot use as unknown', {
+test('DBSIZE and FLUSHDB work during a rolling upgrade, while cross-slot usage is reported as unknown', {
   skip: release.missing,
 }, async () => {
   await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');

@@ -41,7 +41,7 @@ async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly rep
   }
 }
 
-test('commands and transactions run when their keys are loaded', async () => {
+test('a forwarded command or transaction loads its keys from disk once, and then runs', async () => {
   const world = await coldWorld();
   const value = coldValueOf(7);
   const got = await carry(world, encodeForwarded(words('GET k7'), 0, 2));
@@ -72,7 +72,7 @@ test('a forwarded command that is truncated or has an unknown version gets an er
   );
 });
 
-test('a FLUSHDB that is retried with the same body does not reuse its earlier result', async () => {
+test("a second, identical forwarded FLUSHDB runs again instead of returning the first one's result", async () => {
   const world = await coldWorld();
   const flush = encodeForwarded(words('FLUSHDB'), 0, 2);
   await carry(world, flush);

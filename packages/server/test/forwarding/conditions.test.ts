@@ -28,7 +28,7 @@ describe('conditional commands on a ring', () => {
   beforeEach(() => talk.stopIntercepting());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('only unconditional forms may run without a leader', () => {
+  test('only writes without a condition may be accepted without a leader', () => {
     const isHintable = (command: string): boolean =>
       talk.node.server.runner.hintableKeys(encodeForwarded(argsFrom(command.split(' ')), 0, 2)) !== undefined;
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
@@ -47,7 +47,7 @@ describe('conditional commands on a ring', () => {
     assert.deepEqual(rest, [':"0"', ':"1"', '$"y"']);
   });
 
-  test('a reply that was lost in a failover is reconstructed only if the write determines it', async () => {
+  test('a reply lost in a failover is reconstructed if the commit implies it, and is UNKNOWN otherwise', async () => {
     talk.endAll({ outcome: 'done', disks: 2 });
     const replies = await talk.ask('SET k v IFEQ x', 'DELEX k IFNE x', 'DELIFEQ k x', 'MSETEX 1 k v NX');
     assert.deepEqual(replies, ['+"OK"', ':"1"', ':"1"', ':"1"']);
@@ -57,7 +57,7 @@ describe('conditional commands on a ring', () => {
     }
   });
 
-  test('a transaction with a comparison is sent in a version that release 0.1 rejects as a whole', async () => {
+  test('a transaction with SET IFEQ is forwarded in format version 2, and one without it in version 1', async () => {
     const versions: (number | undefined)[] = [];
     talk.node.leaders.interceptor = ({ body }, _ended, carry) => {
       versions.push(body[0]);

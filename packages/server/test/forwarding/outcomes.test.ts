@@ -12,7 +12,7 @@ describe('forwarded commands', () => {
   beforeEach(() => talk.stopIntercepting());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('conditions, counters and expiry work', async () => {
+  test('SET NX, INCR, EXPIRE and GETDEL give their usual replies', async () => {
     const replies = await ask('SET n 1 NX', 'SET n 2 NX', 'INCR n', 'EXPIRE n 100', 'GETDEL n', 'EXISTS n');
     assert.deepEqual(replies, ['+"OK"', '$null', ':"2"', ':"1"', '$"2"', ':"0"']);
   });

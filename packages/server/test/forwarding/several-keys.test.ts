@@ -57,7 +57,7 @@ describe('multi-key commands across partitions', () => {
     assert.equal(replies[2], ':"0"');
   });
 
-  test('MGET requests all keys at once after small values, and in small batches after large ones', async () => {
+  test('MGET fetches all keys at once if recent values were small, and a few at a time otherwise', async () => {
     const firstWave = async (): Promise<number> => {
       const wave = new Set<string>();
       let isFirst = true;

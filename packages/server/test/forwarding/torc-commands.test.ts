@@ -13,7 +13,7 @@ describe('TORC.* and whole-database commands through leaders', () => {
   beforeEach(() => talk.stopIntercepting());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('TORC.PUT with a context supersedes that version, and TORC.RESOLVE finds a write by its id', async () => {
+  test('TORC.PUT replaces the version whose vector it passes, and TORC.RESOLVE finds a write by its id', async () => {
     const [put = ''] = await talk.ask('TORC.PUT k one ID first');
     const dot = /^\*\[\$"dot" \$"(n1:\d+)" \$"homes" \*\[\$"n1"\]\]$/.exec(put)?.[1];
     assert.ok(dot !== undefined, put);

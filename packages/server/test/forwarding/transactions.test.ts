@@ -30,7 +30,7 @@ describe('forwarded transactions', () => {
     assert.equal(brought, 1);
   });
 
-  test('commands without keys run at their position in the queue', async () => {
+  test('keyless commands such as SELECT and DBSIZE run in order with the other queued commands', async () => {
     const reply = await exec('PING', 'SET {a}n 1', 'SELECT 2', 'SET {a}n 2', 'DBSIZE', 'ECHO hi');
     assert.equal(reply, '*[+"PONG" +"OK" +"OK" +"OK" :"1" $"hi"]');
     assert.deepEqual(await talk.ask('GET {a}n', 'SELECT 0', 'GET {a}n'), ['$"2"', '+"OK"', '$"1"']);
@@ -38,7 +38,7 @@ describe('forwarded transactions', () => {
     assert.equal(await exec(), '*[]');
   });
 
-  test('a transaction over several slots runs with blind writes and reads, but not with INCR', async () => {
+  test('a cross-slot transaction of SET and MGET succeeds, and one with INCR gets CROSSSLOT', async () => {
     const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
     const sets = keys.map((key) => `SET ${key} ${key} EX 100`);
     assert.equal(
@@ -62,7 +62,7 @@ describe('forwarded transactions', () => {
     assert.equal(await exec('GET {a}n'), '*[$"5"]');
   });
 
-  test('a lost reply is reconstructed only for blind writes, and a rejection is reported as UNAVAILABLE', async () => {
+  test('after a failover only unconditional writes get their lost reply, and a rejection is UNAVAILABLE', async () => {
     talk.endAll({ outcome: 'done', disks: 1 });
     assert.equal(await exec('SET {a}n 1', 'SETEX {a}m 9 1'), '*[+"OK" +"OK"]');
     assert.match(await exec('SET {a}n 1', 'INCR {a}m'), /^-"UNKNOWN the command was applied exactly once/);

@@ -17,7 +17,7 @@ test('torc status warns when an unsharded database is larger than the free disk 
   );
 });
 
-test('torc status names an unsharded database with most of the data or accesses, once there are spare nodes', () => {
+test('torc status flags an unsharded database with most of the data or load if nodes outnumber its replicas', () => {
   const notesOf = (nodes: number, gib: number, perSecond: number): string => {
     const accesses = [1000, perSecond].map((rate, db) => ({ db, perSecond: rate }));
     const databases = { unsharded: [{ db: 1, bytes: gib * GIB }], accesses };

@@ -12,14 +12,14 @@ function memberOf(gossip: object | undefined): Member {
   } as unknown as Member;
 }
 
-test('a member that is marked down is reported with its accusers and the time since its last heartbeat', () => {
+test('the report of a down member says who marked it down, and how long it has been unreachable', () => {
   assert.match(
     downMemberProblem(memberOf({ health: 'down' })).join(),
     /^n2 has been unreachable for 3 min or more, and n1 and n3 marked it down/,
   );
 });
 
-test('no problem is reported for a suspected member, or for a release without gossip', () => {
+test('no problem is reported for a member that is only suspected, or that has no gossip state', () => {
   assert.deepEqual(downMemberProblem(memberOf({ health: 'suspect' })), []);
   assert.deepEqual(downMemberProblem(memberOf(undefined)), []);
 });

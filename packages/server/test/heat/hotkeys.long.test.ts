@@ -89,7 +89,7 @@ describe('HOTKEYS on a standalone node', () => {
     assert.deepEqual(fields['by-net-bytes'], ['z', MISS_BYTES, 'x', 21, 'y', 21]);
   });
 
-  test('SAMPLE tracks a fraction of the commands, and DURATION stops the tracking', async () => {
+  test('SAMPLE 10 tracks about a tenth of the commands, and tracking stops after DURATION', async () => {
     const lines = times(4000, () => 'GET a');
     const [, bytes] = (await tracked(client, 'METRICS 1 NET SAMPLE 10', lines))['by-net-bytes'] as [string, number];
     assert.ok(Math.abs(bytes / MISS_BYTES - 400) < 100, String(bytes));
@@ -136,7 +136,7 @@ describe('hot keys on a ring member', () => {
   });
   after(() => ring[Symbol.asyncDispose]());
 
-  test('forwarded and local commands count alike, within the selected slots', async () => {
+  test('HOTKEYS SLOTS counts both local and forwarded commands, and only for keys in those slots', async () => {
     using client = await RawClient.connect(ring.port);
     const letters = Array.from('abcdefghijkl');
     const slots = letters.slice(1).map((key) => slotOf(ringPositionOf(Buffer.from(key), 0, 1)));
@@ -153,7 +153,7 @@ describe('hot keys on a ring member', () => {
     }
   });
 
-  test('sampling finds a periodically accessed key, and counts replica reads separately', async () => {
+  test('sampling finds a key that every fourth command reads, and counts replica reads separately', async () => {
     using client = await RawClient.connect(ring.nodes[1]?.port ?? 0);
     await sendCommandLine(client, 'TORC.LEVEL READ one WRITE quorum');
     await send(

@@ -35,7 +35,7 @@ test('a node joins only with a certificate from the peer CA, and after an operat
   await joiner.waitForOutput(/^torc ready/m);
 });
 
-test('a standalone node with --admit added does not become a ring on a join request', {
+test('with --admit added, a join request from an unlisted node does not turn a standalone node into a ring', {
   skip: netNamespacesUnavailable,
 }, async () => {
   await using network = await Network.of(['db']);

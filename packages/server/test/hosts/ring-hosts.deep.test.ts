@@ -154,7 +154,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
   });
 });
 
-test('a standalone node listens only on loopback until configured, and its metrics stay there', { skip }, async () => {
+test('a node listens only on loopback by default, and --bind does not expose its metrics port', { skip }, async () => {
   await using network = await Network.of(['db1', 'client']);
   const [db1, client] = [network.host('db1'), network.host('client')];
   const refused = db1.begin('torc start --bind 0.0.0.0');

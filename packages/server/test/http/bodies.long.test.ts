@@ -42,7 +42,7 @@ describe('the body of a request', { timeout: 300_000 }, () => {
     assert.deepEqual(await overwrite(gzipSync('new'), headers), ['501 NOTIMPLEMENTED', 'old']);
   });
 
-  test('a request with only a part of a value does not replace the value', async () => {
+  test('a PUT with Content-Range gets 400, and leaves the value unchanged', async () => {
     assert.deepEqual(await overwrite('n', { 'content-range': 'bytes 0-0/3' }), ['400 ERR', 'old']);
   });
 

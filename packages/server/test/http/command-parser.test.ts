@@ -13,7 +13,7 @@ const argument = fc.oneof(
 );
 const commands = fc.array(fc.array(argument, { minLength: 1, maxLength: 4 }), { maxLength: 4 });
 
-test('any list of commands is parsed, with or without white space', () => {
+test('any JSON array of commands parses to its arguments, with or without white space', () => {
   const property = fc.property(commands, fc.constantFrom('', '\t'), (sent, indent) => {
     const parsed = parseCommands(Buffer.from(JSON.stringify(sent, undefined, indent)));
     assert.deepEqual(
@@ -56,7 +56,7 @@ test('a number keeps all its digits', () => {
   ]);
 });
 
-test('only strings, numbers and booleans are arguments', () => {
+test('a command is rejected unless it is a non-empty JSON array of strings, numbers and booleans', () => {
   for (const body of ['', '[]', '[null]', '[["GET"]]', '[{}]', '["a",]', '["a"] 1', '[01]', '["\xff"]']) {
     assert.throws(() => parseCommand(Buffer.from(body, 'latin1')), { code: 'ERR' }, body);
   }

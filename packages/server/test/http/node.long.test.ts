@@ -87,7 +87,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     assert.equal((await http.get('/v1/keys/cut')).status, 404);
   });
 
-  test('a client that disconnects stops waiting, and the rest of its pipeline does not run', async () => {
+  test("a disconnect cancels the client's blocked BLPOP, and the rest of its pipeline does not run", async () => {
     const socket = opened(message('POST /pipeline', '[["BLPOP", "queue", 0], ["SET", "behind", 1]]'));
     await untilBlocked(resp, 1);
     socket.destroy();
@@ -96,7 +96,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     assert.deepEqual([await resp.command('LLEN', 'queue'), await resp.command('EXISTS', 'behind')], [1, 0]);
   });
 
-  test('the replies of one request, and the unread responses of all clients, are limited', async () => {
+  test('a request with oversized replies gets 413, and clients that do not read are disconnected', async () => {
     assert.equal((await http.put('/v1/keys/large', Buffer.alloc(16 * MIB, 'x'))).outcome, '204');
     const reads = Array.from({ length: 100 }, () => ['GET', 'large']);
     assert.equal((await http.post('/pipeline', [...reads, ['SET', 'last', 1]])).outcome, '413 TOOLARGE');

@@ -32,7 +32,7 @@ test("the origin must be the node's own", () => {
   }
 });
 
-test('another site may link to the start page, and nothing else', () => {
+test('a cross-site request is rejected unless it is a top-level navigation to /', () => {
   const link = { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' };
   assert.equal(verdict(link, '/'), 'served');
   assert.equal(verdict(link, '/', 'POST'), 'ORIGIN');

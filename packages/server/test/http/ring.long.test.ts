@@ -90,7 +90,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.equal((await first.get('/v1/keys/bytes')).outcome, '404 NOTFOUND');
   });
 
-  test('a node forwards what it would redirect for a RESP client, and a scan finds all keys', async () => {
+  test('HTTP requests are forwarded where RESP clients get MOVED, and a scan finds the keys of all nodes', async () => {
     const names = Array.from({ length: 40 }, (_, at) => `spread:${at}`);
     for (const name of names) assert.equal((await first.put(`/v1/keys/${name}`, '')).outcome, '204');
     const replies = await Promise.all(names.map((name) => resp.command('GET', name)));
@@ -165,7 +165,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.deepEqual((await read()).values.map(atob), ['eggs, milk']);
   });
 
-  test('hostile keys and values keep their bytes, and never appear in a header', async () => {
+  test('keys and values with unsafe bytes round-trip unchanged, and never appear in a response header', async () => {
     for (const key of HOSTILE) {
       const path = `/v1/keys/${key.toString('base64url') || '='}?db=3&encoding=base64url`;
       assert.equal((await first.put(path, key, { 'content-type': 'text/html' })).outcome, '204', path);

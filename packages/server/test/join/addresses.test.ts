@@ -59,7 +59,7 @@ test('a member binds to its configured address, or else to the advertised one', 
   assert.throws(() => hostToAdvertise({ host, bind: ['::'] }), /add --advertise/);
 });
 
-test('an address reported by others is only a candidate until the member itself confirms it', () => {
+test("a member's new address is only tried, not stored, until that member announces it itself", () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   book.recordHint('n2', MOVED);
   assert.deepEqual([book.of('n2'), book.candidates('n2'), book.addressChanges], [LISTED, [LISTED, MOVED], []]);
@@ -99,7 +99,7 @@ test('membership changes keep the learned addresses of other members, but not of
   assert.deepEqual([book.of('n2'), book.addressChanges], [LISTED, []]);
 });
 
-test('a new machine may replace a member only after that member has been unreachable for 15 s', () => {
+test('a node may rejoin from a new address only after its old one has been unreachable for 15 s', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   const asks = (text: string, nowMs: number): string => {
     const asker = parseMember(text);
@@ -117,7 +117,7 @@ test('a new machine may replace a member only after that member has been unreach
   assert.throws(() => asks('n2=db2:17379', ADDRESS_TAKEOVER_DELAY_MS + 1), /n2 is registered as/);
 });
 
-test('malformed questions and answers parse without throwing, and invalid addresses are dropped', () => {
+test('malformed peer requests and address replies parse to undefined, and invalid addresses are dropped', () => {
   for (const line of ['', 'null', '7', '[]', '{"kind":"join"}', '{"kind":"roll-call","clusterId":1}', '{"places":7}']) {
     assert.deepEqual([parsePeerRequest(line), parseAddressReply(line)], [undefined, undefined], line);
   }

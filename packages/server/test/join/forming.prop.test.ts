@@ -68,7 +68,7 @@ const ENDS_WITHOUT_THE_THIRD: Step[] = [
 ];
 
 describe('bootstrapping and joining a cluster', () => {
-  test('two nodes that start together form at most one cluster, and none if each joins the other', () => {
+  test('two nodes form one cluster if exactly one bootstraps, and none if both or neither do', () => {
     const pairs: readonly (readonly [lists: number, plans: readonly NodePlan[]])[] = [
       [
         1,
@@ -105,7 +105,7 @@ describe('bootstrapping and joining a cluster', () => {
     );
   });
 
-  test('at most one member list exists at any time, and all nodes have it once they are up', () => {
+  test('under any order of events, nodes never store different member lists, and all get one in the end', () => {
     fc.assert(
       fc.property(steps, (plan) => {
         const world = new BootstrapSimulation(FIVE);
@@ -136,7 +136,7 @@ describe('bootstrapping and joining a cluster', () => {
     );
   });
 
-  test('the cluster admits the expected number of nodes, and permanently refuses the others', () => {
+  test('a cluster bootstrapped for three nodes admits three of five, and rejects the other two', () => {
     fc.assert(
       fc.property(steps, (plan) => {
         const world = new BootstrapSimulation(

@@ -16,12 +16,12 @@ function candidatesOf(count: number, pins: LayoutPins): string[] {
   return candidates.map(({ settings }) => databaseListText(settings.unsharded ?? []));
 }
 
-test('a node without layout flags also accepts the rings of earlier defaults', () => {
+test("a node without sharding flags can also join a ring that uses an earlier release's default sharding", () => {
   assert.deepEqual(candidatesOf(3, {}), ['0-15', '1-15', 'none']);
   assert.deepEqual(candidatesOf(5, {}), ['1-15', 'none']);
 });
 
-test('a node accepts only layouts that rank after its own, so two nodes never swap', () => {
+test("fallback sharding layouts are ordered, so two nodes never adopt each other's", () => {
   assert.deepEqual(candidatesOf(3, { unsharded: parseDatabaseList('1-15') }), ['1-15', 'none']);
   assert.deepEqual(candidatesOf(3, { unsharded: [] }), ['none']);
   assert.deepEqual(candidatesOf(3, { sharded: [15] }), ['0-14', '0-15', '1-15', 'none']);

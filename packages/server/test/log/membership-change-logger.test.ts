@@ -22,7 +22,7 @@ function change(id: number, state: ChangeStatus['state']): ChangeStatus {
   };
 }
 
-test('membership changes from before startup are not logged, and later ones are logged at each step', () => {
+test('each step of a membership change is logged, unless the change ended before startup', () => {
   const told: string[] = [];
   const watch = new MembershipChangeLogger({
     emit: (event, fields) => void told.push(`${event} ${Object.values(fields).join()}`),

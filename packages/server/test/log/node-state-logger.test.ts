@@ -156,7 +156,7 @@ describe('logging of node conditions', () => {
     ]);
   });
 
-  test('diverged replicas are logged once for each poll that finds more of them', async () => {
+  test('a replica mismatch is logged once, and not again while the mismatch count stays the same', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
     ring.comparisons = { equal: 5, differs: 2, unknown: 0, last: { partition: 7, follower: 2, leaves: 3 } };

@@ -16,14 +16,14 @@ function eventsOf(isUp: boolean, changes: readonly Partial<RingStats['changes'][
   return events;
 }
 
-test('no use of spares is logged for a live member whose replicas a membership change is moving', () => {
+test('replicas that a membership change moves off a live member are not logged as displaced by a failure', () => {
   const both = ['replicas-displaced', 'replicas-returned'];
   assert.deepEqual(eventsOf(true, [{ endedMs: null }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null }]), both);
   assert.deepEqual(eventsOf(true, [{ endedMs: 1 }]), both);
 });
 
-test('no use of spares is logged for a new member that has not been reached yet', () => {
+test('replicas of a member that is still being added are not logged as displaced by a failure', () => {
   assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'add', node: 'n2' }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'replace', node: 'n1', replacement: 'n2' }]), []);
 });

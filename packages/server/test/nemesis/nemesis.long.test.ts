@@ -51,7 +51,7 @@ test('five nodes that are killed and suspended under load lose no acknowledged w
   assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
 });
 
-test('a stall outside the fault periods is reported as an unexplained election', {
+test('the election monitor reports an election that happens while no fault is scheduled', {
   skip: skipUnlessTorc,
   timeout: 600_000,
 }, async (t) => {

@@ -43,7 +43,7 @@ class Bench {
   }
 }
 
-test('admissions never exceed the rate plus a burst, and each connection is admitted or refused once', () => {
+test('accepted connections never exceed the rate plus a burst, and each is accepted or refused once', () => {
   for (let seed = 0; seed < 20; seed += 1) {
     const random = new SimRandom(`admission ${seed}`);
     const perSecond = 1 + random.below(500);
@@ -66,7 +66,7 @@ test('admissions never exceed the rate plus a burst, and each connection is admi
   }
 });
 
-test('known addresses have priority over unknown ones, which still get every eighth admission', () => {
+test('connections from known addresses go first, but every eighth accepted one is from an unknown address', () => {
   const bench = new Bench(50);
   for (let i = 0; i < 100; i += 1) bench.arrive('s');
   for (let i = 0; i < 20; i += 1) bench.arrive('k');

@@ -52,7 +52,7 @@ test('the last known address is used while DNS is silent, and a late answer repl
   assert.equal(await ask('db1', 'EAI_AGAIN'), '192.0.2.2');
 });
 
-test('a name that no longer exists loses its address', async () => {
+test('the cached address of a host name is dropped when DNS says that the name does not exist', async () => {
   const { ask } = setUp();
   await ask('db1', '192.0.2.1');
   await assert.rejects(ask('db1', 'ENOTFOUND'), { code: 'ENOTFOUND' });

@@ -100,7 +100,7 @@ test('a proof that is reflected to its sender is rejected', () => {
   assert.equal(verdicts[0], 'wrong-secret');
 });
 
-test('any altered character fails the dialer, and also the acceptor unless it is in the last line', () => {
+test('a tampered handshake fails the connecting side, and also the acceptor unless only the last line changed', () => {
   for (const [changed, line] of run({ opening: { to: '*' } }).lines.entries()) {
     for (let at = 0; at < line.length; at += 1) {
       const other = `${line.slice(0, at)}${line[at] === '3' ? '4' : '3'}${line.slice(at + 1)}`;
@@ -114,7 +114,7 @@ test('any altered character fails the dialer, and also the acceptor unless it is
   }
 });
 
-test('neither side can be downgraded to skipping the proof', () => {
+test('an attacker cannot make either side skip the proof of the shared secret', () => {
   assert.equal(run({ opening: { method: 'none' } }).verdicts[1], 'no-credentials');
   assert.equal(run({ opening: { method: 'tls' }, acceptor: { methods: ['tls'] } }).verdicts[1], 'no-credentials');
   for (const skipped of [1, 3]) {

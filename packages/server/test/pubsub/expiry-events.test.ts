@@ -37,7 +37,7 @@ class Listener {
 }
 
 for (const { setup, commands, events } of LAZY_EXPIRY_CASES) {
-  test(`${commands.join('; ')} sends the expected events for a key from ${setup} that has expired`, async () => {
+  test(`after the key of ${setup} has expired, ${commands.join('; ')} sends the expected keyspace events`, async () => {
     const listener = await Listener.open();
     await listener.eventsOf([setup], 30);
     assert.equal(await listener.eventsOf(commands, 30), events);
@@ -54,19 +54,19 @@ test('a hash whose last field expires is reported as deleted', async () => {
   );
 });
 
-test('a compaction leaves an expired key to background expiry', async () => {
+test('a key that has expired still gets its expired event if a compaction runs first', async () => {
   const listener = await Listener.open();
   await listener.eventsOf(['SET k v PX 10'], 30);
   assert.equal(await listener.eventsOf(['TORC.COMPACT'], SWEPT_MS), 'expired');
 });
 
-test('a dropped write sends no event for the expired value that it would have replaced', async () => {
+test('a rejected MSET over an expired key causes no event besides the one expired event', async () => {
   const listener = await Listener.open();
   await listener.eventsOf(['SET k v PX 10'], 30);
   assert.equal(await listener.eventsOf([`MSET k v ${'x'.repeat(70_000)} v`], SWEPT_MS), 'expired');
 });
 
-test('no expiry event is sent for a key that a command has read as live, even if it expires before the write', async () => {
+test("no expired event is sent if a key expires between a command's read and its overwrite", async () => {
   const listener = await Listener.open();
   const { keyspace, engine } = listener.world.node;
   await listener.eventsOf(['SET k v PX 60'], 30);

@@ -76,7 +76,7 @@ describe('publishing from forwarded commands', () => {
     assert.deepEqual(heard, ['all']);
   });
 
-  test("Celery's result is published after a failover exactly if the write is known to be committed", async () => {
+  test("after a failover, a transaction's PUBLISH is delivered only if its commit is confirmed", async () => {
     const transaction = ['MULTI', 'SETEX task 100 result', 'PUBLISH c result', 'EXEC'];
     talk.endAll({ outcome: 'unknown', text: 'the leader failed' });
     assert.match((await talk.ask(...transaction)).at(-1) ?? '', /^-"UNKNOWN/);

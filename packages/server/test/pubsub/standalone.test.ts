@@ -26,7 +26,7 @@ async function withEvents(options: RespWorldOptions): Promise<RespWorld> {
   return world;
 }
 
-test("messages and events wait for their write's commit, and another client's message does not", async () => {
+test("messages and keyspace events wait for their client's earlier write to commit, but not for others'", async () => {
   const world = await withEvents(SLOW_DISK);
   const subscriber = await subscribed(world);
   const [writer, other] = [new PlainClient(world), new PlainClient(world)];
@@ -112,7 +112,7 @@ async function publishMiB(world: RespWorld, channel: string, count: number): Pro
   }
 }
 
-test('a stalled subscriber is disconnected at 32 MiB, or at 8 MiB after a minute, and buffers are shared', async () => {
+test('a subscriber that does not read is disconnected at a backlog of 32 MiB, or of 8 MiB after a minute', async () => {
   const world = await RespWorld.open();
   const [first, second] = [await subscribed(world, 'SUBSCRIBE a b'), await subscribed(world, 'SUBSCRIBE a')];
   const third = await subscribed(world, 'SUBSCRIBE c');
@@ -151,7 +151,7 @@ test('above the total buffer limit, the subscriber that is furthest behind is di
   );
 });
 
-test('a command beyond a limit subscribes to nothing and publishes nothing', async () => {
+test('a SUBSCRIBE or PUBLISH that exceeds a size or count limit fails without any effect', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   const long = 'x'.repeat(66_561);

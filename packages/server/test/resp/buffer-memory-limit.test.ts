@@ -51,7 +51,7 @@ test('above the total limit, the least recently active connections are evicted u
   assert.equal(memory.evictions, 3);
 });
 
-test('growth without client activity does not make a connection more recent', () => {
+test('a connection whose buffer grows while its client is idle is still evicted first', () => {
   const { holders } = crowd(3);
   for (const holder of holders.slice(0, 2)) holder.share.set(LARGE, true);
   holders[0]?.share.set(LARGE + 1, false);
@@ -59,7 +59,7 @@ test('growth without client activity does not make a connection more recent', ()
   assert.deepEqual(cut(holders), [0]);
 });
 
-test('connections with small buffers, and the one that requests memory, are counted but not evicted', () => {
+test('a connection is not evicted if its buffer is small, or if its own growth exceeds the limit', () => {
   const { memory, holders } = crowd(13);
   for (const holder of holders.slice(0, 12)) holder.share.set(EVICTION_EXEMPT_BYTES, true);
   holders[12]?.share.set(LARGE, true);
@@ -79,7 +79,7 @@ test('a NO-EVICT connection is evicted last, but is not exempt', () => {
   assert.deepEqual(cut(holders), [0, 1, 2]);
 });
 
-test('a connection whose buffer turns out to be empty is not evicted, and its share is freed', () => {
+test('a connection whose buffer is already empty when memory runs short is not evicted', () => {
   const { memory, holders } = crowd(4);
   for (const holder of holders.slice(0, 3)) holder.share.set(LARGE, true);
   (holders[0] as FakeHolder).isEmpty = true;

@@ -36,7 +36,7 @@ for (const isStandalone of [true, false]) {
       return replies.map((reply) => textOf(reply));
     }
 
-    test('a write supersedes only its context, and is found by its id', async () => {
+    test('TORC.PUT replaces only the versions that its client read, and TORC.RESOLVE finds it by its id', async () => {
       const [put = '', got = ''] = await ask('TORC.PUT k first MET', 'TORC.GET k MET');
       const [name, replicas] = isStandalone ? ['1', ''] : ['n1', '$"n1"'];
       assert.equal(put.replace(/:\d+/, ''), `*[$"dot" $"${name}" $"homes" *[${replicas}] $"met" $"linearizable"]`);
@@ -47,7 +47,7 @@ for (const isStandalone of [true, false]) {
       assert.deepEqual(words, ['right,left', 'applied', 'not-seen', 'right']);
     });
 
-    test('a context may advance timestamps by at most the allowed clock skew', async () => {
+    test('TORC.PUT rejects a version vector that is further in the future than the allowed clock skew', async () => {
       const putAhead = (aheadMs: number): string => {
         const stamp = stampAt(Date.now() + aheadMs);
         return `TORC.PUT ahead v CONTEXT ${hexText(encodeVector([{ actor: 1, since: stamp, upto: stamp }]))}`;
@@ -69,7 +69,7 @@ for (const isStandalone of [true, false]) {
       ]);
     });
 
-    test('every level that one replica satisfies is served', async () => {
+    test('reads and writes succeed at every consistency level that one replica can satisfy', async () => {
       for (const level of ['one', '1', 'quorum', 'strict', 'all', 'local_one', 'local_quorum', 'each_quorum']) {
         const replies = await ask(`TORC.LEVEL READ ${level} WRITE ${level}`, `SET l ${level}`, 'GET l');
         assert.deepEqual(replies, [`*[$"read" $"${level}" $"write" $"${level}"]`, '+"OK"', `$"${level}"`]);

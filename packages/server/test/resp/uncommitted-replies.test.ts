@@ -187,7 +187,7 @@ interface Seen {
   refusedBehindOthers: number;
 }
 
-test('discarded replies are classified as reads or others, also after earlier ones were released', () => {
+test('each reply discarded after a failed commit is still known as a read or a write', () => {
   const held = new UncommittedReplies();
   const isRead = (n: number): boolean => n % 3 === 0;
   for (let n = 0; n < 100; n += 1) held.hold(1 + Math.floor(n / 10), n, 1, isRead(n));
@@ -197,7 +197,7 @@ test('discarded replies are classified as reads or others, also after earlier on
   for (let n = 50; n < 100; n += 1) assert.equal(held.wasRead(100 - n), isRead(n), `reply ${n}`);
 });
 
-test('under random syncs and rejections, replies stay in order, wait for their batch, or become errors', () => {
+test('under random commits and failures, replies stay in order, and follow their commit or become errors', () => {
   const seen: Seen = { freed: 0, refused: 0, refusedBehindOthers: 0 };
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 60, size: 'max' }), (steps) => {
@@ -211,15 +211,15 @@ test('under random syncs and rejections, replies stay in order, wait for their b
   assert.ok(seen.freed > 1000 && seen.refused > 1000 && seen.refusedBehindOthers > 200, JSON.stringify(seen));
 });
 
-describe('held replies', () => {
-  test('a reply that depends on no batch is free to send if no earlier reply is held', () => {
+describe('replies that wait for a write batch to commit', () => {
+  test('a reply that depends on no write can be sent at once if no earlier reply is waiting', () => {
     const held = new UncommittedReplies();
     held.hold(0, 0);
     assert.equal(held.any, false);
     assert.equal(held.sendableBytes(30), 30);
   });
 
-  test('a held reply also holds all later replies', () => {
+  test('a waiting reply also delays all later replies', () => {
     const held = new UncommittedReplies();
     held.hold(7, 10);
     held.hold(0, 20);
@@ -229,7 +229,7 @@ describe('held replies', () => {
     assert.equal(held.sendableBytes(30), 30);
   });
 
-  test('releasing the syncing batch frees only the replies before the open batch', () => {
+  test('committing a batch releases only the replies before the first one that needs a later batch', () => {
     const held = new UncommittedReplies();
     held.hold(7, 10);
     held.hold(8, 20);
@@ -242,7 +242,7 @@ describe('held replies', () => {
     assert.equal(held.any, false);
   });
 
-  test('releasing a later batch also releases the earlier one', () => {
+  test('committing a later batch also releases the replies of earlier ones', () => {
     const held = new UncommittedReplies();
     held.hold(7, 0);
     held.hold(8, 10);
@@ -250,7 +250,7 @@ describe('held replies', () => {
     assert.equal(held.sendableBytes(20), 20);
   });
 
-  test('the errors of a rejected batch wait for the earlier batch, and are replaced if that fails too', () => {
+  test('the error replies of a failed batch wait for the previous batch, and are discarded if that fails too', () => {
     const held = new UncommittedReplies();
     held.hold(7, 10);
     held.hold(8, 20);
@@ -261,7 +261,7 @@ describe('held replies', () => {
     assert.equal(held.any, false);
   });
 
-  test('the number of a rejected batch can be reused', () => {
+  test('after a batch fails, replies can wait for a new batch with the same number', () => {
     const held = new UncommittedReplies();
     held.hold(7, 0);
     assert.deepEqual(held.refuse(7), { from: 0, replies: 1 });
@@ -270,7 +270,7 @@ describe('held replies', () => {
     assert.equal(held.release(7), true);
   });
 
-  test('rejecting a batch that no reply waits for changes nothing', () => {
+  test('the failure of a batch that no reply waits for discards no reply', () => {
     const held = new UncommittedReplies();
     assert.equal(held.refuse(7), undefined);
     held.hold(7, 5);
@@ -284,7 +284,7 @@ function textOf(replies: readonly { readonly text: string }[]): string {
   return replies.map(({ text }) => text).join('');
 }
 
-test('a leader holds replies for as many batches as its followers are behind', () => {
+test('replies can wait for hundreds of uncommitted batches, and are released batch by batch', () => {
   const held = new UncommittedReplies();
   for (let batch = 1; batch <= 300; batch += 1) held.hold(batch, batch * 10);
   assert.equal(held.sendableBytes(3010), 10);

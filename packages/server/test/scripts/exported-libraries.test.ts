@@ -9,7 +9,7 @@ function library(body: string): Buffer {
   return Buffer.from(`#!lua name=lib\n${body}`);
 }
 
-test('a library is reported as unloadable by Redis if its body uses other globals than Redis offers', () => {
+test('a Lua library is reported as unloadable by Redis if it uses a global that Redis hides at load time', () => {
   for (const name of ['math', 'pairs', 'pcall', '_G', 'server', 'redis.call', 'redis.sha1hex', 'redis.REPL_ALL']) {
     const problem = createRdbLibraryCheck()(library(`local x = ${name} ${REGISTER}`));
     assert.ok(problem?.endsWith(`its body uses ${name} while it loads`), problem);

@@ -106,7 +106,7 @@ for (const [name, change, result] of CHANGES) {
       assert.match(await ring.change(0, change), /UNKNOWN/);
     });
 
-    test('overrides a change that its node has missed, although its clock is behind', async () => {
+    test("wins over an earlier change that its node missed, even if that node's clock is behind", async () => {
       const ring = new Ring('up', 'up', 'down');
       assert.equal(await ring.change(0, loadOld), 'OK');
       ring.states.splice(0, 3, 'down', 'up', 'up');

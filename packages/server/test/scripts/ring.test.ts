@@ -21,7 +21,7 @@ describe('scripts on a ring', () => {
     return replies.map((reply) => line(reply));
   }
 
-  test('a script may use undeclared keys of its slot, and a key of another slot drops its writes', async () => {
+  test('a script may use undeclared keys in its slot, but gets CROSSSLOT and writes nothing outside it', async () => {
     const source = "redis.call('SET', KEYS[1], ARGV[2]) return redis.pcall('SET', ARGV[1], ARGV[2])";
     const [inside, outside, value] = await ask(
       0,
@@ -35,7 +35,7 @@ describe('scripts on a ring', () => {
     assert.match((await ask(0, ['EVAL', source, '2', 'a', 'b'])).join(), /^-"CROSSSLOT/);
   });
 
-  test('a script without declared keys runs once, in the slot of the key that it uses', async () => {
+  test('a script that declares no keys runs exactly once, in the slot of the key that it accesses', async () => {
     const source = "return redis.call('INCR', 'undeclared' .. ARGV[1])";
     const replies = await ask(
       1,
@@ -50,7 +50,7 @@ describe('scripts on a ring', () => {
     );
   });
 
-  test('the coordinator decides NOSCRIPT, and sends the source to leaders that lack it', async () => {
+  test("EVALSHA needs the script only on the client's node, which sends it to leaders that lack it", async () => {
     const source = "return redis.call('INCR', KEYS[1])";
     const calls = KEYS.map((key) => ['EVALSHA', sha1Hex(source), '1', `sha${key}`]);
     ring.nodes[0]?.server.info.scripts.add(source, 'load');
@@ -67,7 +67,7 @@ describe('scripts on a ring', () => {
     for (const node of [0, 1, 2]) assert.deepEqual(await ask(node, ['EVAL', source, '1', 'long']), [`:"${node + 1}"`]);
   });
 
-  test("a script's reply cannot imitate a request to resend the script", async () => {
+  test("a script's error reply is never mistaken for a leader's internal request to resend the source", async () => {
     const source = "redis.call('INCR', KEYS[1]) return redis.error_reply('?source again')";
     const replies = await ask(0, ['EVAL', source, '1', 'imitation'], ['GET', 'imitation']);
     assert.deepEqual(replies, ['-"?source again"', '$"1"']);

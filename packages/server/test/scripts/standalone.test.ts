@@ -38,7 +38,7 @@ test('redis.acl_check_cmd does not take a missing argument from the previous com
 for (const always of [[], ['script-runs-long']]) {
   const options: RespWorldOptions = { always };
   describe(always.length === 0 ? 'on the main thread' : 'in a worker', () => {
-    test('an error keeps the earlier writes, and an exceeded limit drops them', async () => {
+    test('a script that raises an error keeps its earlier writes, and one over a limit writes nothing', async () => {
       const world = await RespWorld.open(options);
       const limits = [
         "return string.rep('x', 2^27)",
@@ -81,7 +81,7 @@ for (const always of [[], ['script-runs-long']]) {
       assert.deepEqual(await ask(await RespWorld.open(options), script, 'EXISTS b'), ['b', '1']);
     });
 
-    test('keys on disk cause neither a Lua error nor a second write', async () => {
+    test('a script that must load keys from disk sees no error, and applies its writes once', async () => {
       const engine = { blockBytes: 256 };
       const world = await RespWorld.open({ always: [...always, 'read-on-the-pool'], engine });
       await ask(world, ...Array.from({ length: 30 }, (_, n) => `SET cold${n} ${coldValueOf(n)}`));
@@ -95,7 +95,7 @@ for (const always of [[], ['script-runs-long']]) {
       ]);
     });
 
-    test('a transaction with a script runs once, and its messages follow the commit', async () => {
+    test('a script in a transaction writes and publishes once, and does neither if it exceeds a limit', async () => {
       const world = await RespWorld.open(options);
       const subscriber = await started(world, 'SUBSCRIBE c');
       const script = evalOf("redis.call('PUBLISH', 'c', 'once') return redis.call('INCR', 'n')");
@@ -149,7 +149,7 @@ test('a killed script ends its whole transaction', async () => {
   assert.match(caller.replies.slice(-2).join('\n'), /EXECABORT .*killed by user.*\n0$/);
 });
 
-test('a long script fails in a transaction that cannot be repeated', async () => {
+test('a long-running script fails if its transaction cannot be rerun, as with CLIENT ID', async () => {
   const world = await RespWorld.open();
   const replies = await ask(world, 'MULTI', 'INCR n', 'CLIENT ID', ENDLESS, 'EXEC', 'MGET n k');
   assert.match(replies.at(-2) ?? '', /1\W+\d+\W+.*cannot be repeated/);
@@ -168,7 +168,7 @@ test('a long script runs again if one of its keys is written meanwhile', async (
   assert.deepEqual(caller.replies, ['deleted']);
 });
 
-test('many short scripts in one transaction move it to a worker', async () => {
+test('a transaction with many short scripts is moved to a worker thread', async () => {
   const world = await RespWorld.open();
   const script = evalOf("for i = 1, 9000 do end return redis.call('INCR', 'n')");
   const replies = await ask(world, 'MULTI', ...Array<string>(300).fill(script), 'EXEC', 'GET n');
@@ -202,7 +202,7 @@ test('a library with a very long name is refused', async () => {
   assert.match(reply, /at most 256 characters/);
 });
 
-test('a library that no longer registers a function does not run as a script', async () => {
+test('FCALL fails without side effects if reloading the library does not register the function', async () => {
   const world = await RespWorld.open();
   const body = `if math.random(1e6) == 170829 then redis.register_function('f', type)
     else pcall(redis.call, 'SET', 'k', 'v') end`;

@@ -54,13 +54,13 @@ const OVER_THE_LIMIT: readonly string[] = [
   `return ${'long .. '.repeat(80)}1`,
 ];
 
-describe('the memory limit allows a script to create', () => {
+describe('a script stays within the memory limit when it keeps', () => {
   for (const [title, source, result] of WITHIN_THE_LIMIT) {
     test(title, async () => assert.equal(await run(source), `:${result}`));
   }
 });
 
-describe('the memory limit stops a script that runs', () => {
+describe('a script is stopped at the memory limit when its source is', () => {
   for (const source of OVER_THE_LIMIT) {
     test(source.slice(0, 100), async () => assert.match(await run(source), /needs more than 67108864 bytes/));
   }

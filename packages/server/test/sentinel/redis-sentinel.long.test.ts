@@ -110,7 +110,7 @@ test('replies have the form of a real Sentinel', { skip: skipUnlessTorc || redis
 
 describe('with a password and TLS', { skip: skipUnlessTorc }, () => {
   for (const count of [1, 2]) {
-    test(`${count} node(s) answer after a login, with ports of the kind that the client uses`, async () => {
+    test(`with ${count} node(s), SENTINEL needs AUTH, and gives TLS ports only to TLS clients`, async () => {
       await using stack = new AsyncDisposableStack();
       const authority = stack.use(await TestAuthority.make());
       const password = stack.use(new SecretFiles()).write('password', 'secret');

@@ -50,7 +50,7 @@ test('when the master is killed, each node notifies its own subscribers once, wi
     assert.equal(await masterAt(ring.pipeline(name)), await leaderAt(ring.pipeline(name)));
 });
 
-test('the master follows the leader, and not the order of the replicas', async () => {
+test('Sentinel always reports the current leader as the master, even as leadership moves back', async () => {
   const ring = await SimRing.start(3);
   ring.killAfter(0, 'n1');
   await ring.pass(3000);
@@ -66,7 +66,7 @@ test('the master follows the leader, and not the order of the replicas', async (
   assert.ok(seen.has('n1 slave') && seen.has('n1 master'), [...seen].join());
 });
 
-test('an isolated node attracts no clients, and reports that it has no quorum', async () => {
+test('an isolated node publishes no +switch-master, and answers CKQUORUM with NOQUORUM', async () => {
   const ring = await SimRing.start(3);
   const heard = await listen(ring, 'n3', 'SUBSCRIBE +switch-master');
   ring.network.isolate(['n3']);
@@ -78,7 +78,7 @@ test('an isolated node attracts no clients, and reports that it has no quorum', 
   assert.deepEqual(heard, []);
 });
 
-test('a master that is being removed redirects its clients while it still serves', async () => {
+test('a master that is being removed publishes +switch-master before it stops', async () => {
   const ring = await SimRing.start(4);
   const heard = await listen(ring, 'n1', 'SUBSCRIBE +switch-master');
   await ring.drain('n1');
@@ -86,7 +86,7 @@ test('a master that is being removed redirects its clients while it still serves
   assert.match(heard[0] ?? '', /^\+switch-master mymaster n1 7379 n[234] 7379$/);
 });
 
-test("an application's pattern * receives no events, but Lettuce's does", async () => {
+test('PSUBSCRIBE * receives Sentinel events only if the client library is Lettuce', async () => {
   const ring = await SimRing.start(3);
   const application = await listen(ring, 'n2', 'PSUBSCRIBE *');
   const lettuce = await listen(ring, 'n2', 'CLIENT SETINFO lib-name Lettuce', 'PSUBSCRIBE *');

@@ -27,7 +27,7 @@ test('an invalid bucket list is rejected', () => {
   }
 });
 
-test('non-default buckets change the cluster id, and explicit defaults do not', () => {
+test('non-default bucket settings change the cluster id, and explicitly stated defaults do not', () => {
   const list = parsePeerList('n1=127.0.0.1:17379');
   const idOf = (buckets?: string): string =>
     expectedMembership(list, 'n1', true, buckets === undefined ? {} : { buckets: parseBucketList(buckets) }).clusterId;

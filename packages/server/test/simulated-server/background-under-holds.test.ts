@@ -67,7 +67,7 @@ test('a key expires while another key of its slot is being read', async () => {
   await readUntil(world, ['SET {t}key value PX 200'], () => world.node.engine.valueCount(0) === 1);
 });
 
-test('a key is deleted under a script that began after its expiry, and the script continues', async () => {
+test('background expiry deletes a key that expired before a running script began, without aborting it', async () => {
   const world = await RespWorld.open();
   await ask(world, 'SET early value PX 50', 'SET late value PX 200');
   await world.scheduler.runFor(100);

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
-test('a full disk accepts an HDEL that leaves only expiring fields, but no other write of the key', async () => {
+test('on a full disk HSET fails, but an HDEL that leaves only fields with a TTL succeeds', async () => {
   const world = await RespWorld.open({});
   const client = new PlainClient(world);
   const ask = async (...commands: readonly string[]): Promise<string> => {
@@ -20,7 +20,7 @@ test('a full disk accepts an HDEL that leaves only expiring fields, but no other
   assert.match(await ask('HDEL h gone'), /^\W*1\W*$/);
 });
 
-test('a crash in the disk read of a sliced command is not an unhandled rejection', async () => {
+test('a disk crash during a long-running LRANGE releases its key without an unhandled promise rejection', async () => {
   const world = await RespWorld.open({ always: ['command-runs-long'] });
   const client = new PlainClient(world);
   client.send(`RPUSH list ${Array.from({ length: 2000 }, (_, n) => `element${n}`).join(' ')}`);

@@ -78,7 +78,7 @@ test('the commands of a restarted transaction are counted once', async () => {
   for (const name of ['incr', 'zunionstore', 'expire', 'exec']) assert.match(stats, RegExp(`cmdstat_${name}:calls=1,`));
 });
 
-test('a long transaction holds its watched keys, and is aborted if one has changed', async () => {
+test('a long-running transaction delays writes to its watched keys, and aborts if one has changed', async () => {
   const world = await worldWithSets();
   const client = start(world, 'WATCH w', ...UNION);
   await world.scheduler.runFor(20);
@@ -92,7 +92,7 @@ test('a long transaction holds its watched keys, and is aborted if one has chang
   assert.deepEqual((await answered(world, late, 5)).slice(3), ['nothing', '0']);
 });
 
-test('a command that fails after many slices drops only its own writes', async () => {
+test('a long-running command that fails in a transaction discards only its own writes', async () => {
   const world = await worldWithSets();
   await ask(world, `RPUSH list ${words(3000, String)}`, 'RPUSH list text');
   const replies = await ask(world, 'MULTI', ...UNION.slice(1, 3), 'SORT list STORE out', 'INCR n', 'EXEC');
@@ -100,7 +100,7 @@ test('a command that fails after many slices drops only its own writes', async (
   assert.deepEqual(await ask(world, 'ZCARD out', 'GET n'), ['6000', '2']);
 });
 
-test('a transaction of many small commands runs in slices, and keeps the database that it selects', async () => {
+test('a transaction of 5000 commands runs over several event-loop turns, and its SELECT stays in effect', async () => {
   const world = await RespWorld.open();
   const queue = Array.from({ length: 5000 }, () => 'INCR n');
   const replies = await ask(world, 'MULTI', 'SELECT 1', ...queue, 'EXEC', 'GET n', 'SELECT 0', 'GET n');
@@ -108,7 +108,7 @@ test('a transaction of many small commands runs in slices, and keeps the databas
   assert.equal(world.probe.counts.get('command: runs in slices'), 1);
 });
 
-test('a large command in a script continues over many turns', async () => {
+test('a large ZUNIONSTORE in a script is spread over many event-loop turns', async () => {
   const world = await worldWithSets();
   const largestTurn = watchTurns(world);
   const script = "redis.call('INCR', 'n') return redis.call('ZUNIONSTORE', 'out', 2, 'a', 'b')";
@@ -127,7 +127,7 @@ test('medium-sized commands of many clients are spread over several event-loop t
   assert.ok(largestTurn() < (world.node.pageLookups - lookupsBefore) / 3, `${largestTurn()} page lookups in one turn`);
 });
 
-test('a large write is not starved by more long readers than the node admits', async () => {
+test('a large write is not starved by many clients that keep running long reads of its key', async () => {
   const world = await worldWithSets();
   const reads = Array.from({ length: 50 }, () => 'ZRANGE a 0 499');
   const readers = Array.from({ length: 12 }, () => start(world, ...reads));
@@ -141,7 +141,8 @@ for (const [clockName, workerRuns] of [
   ['monotonicMs', undefined],
   ['cpuMs', 1],
 ] as const) {
-  const title = clockName === 'cpuMs' ? 'uses much CPU time moves to a worker' : 'only waits for a core stays inline';
+  const title =
+    clockName === 'cpuMs' ? 'uses much CPU time moves to a worker' : 'is slow but uses no CPU stays on the main thread';
   test(`a script that ${title}`, async () => {
     const world = await RespWorld.open();
     const { clock, node } = world;
@@ -162,7 +163,7 @@ for (const [order, queue] of [
   ['before', ['PERSIST k', 'ZUNIONSTORE out 2 a b']],
   ['after', ['ZUNIONSTORE out 2 a b', 'PERSIST k']],
 ] as const) {
-  test(`a key that a reader saw expired is not revived by a PERSIST ${order} a long command`, async () => {
+  test(`a key read as expired is not revived by a transaction's PERSIST ${order} a slow command`, async () => {
     const world = await worldWithSets();
     await ask(world, 'SET k v PX 10');
     const client = start(world, 'MULTI', ...queue, 'EXEC');
@@ -191,7 +192,7 @@ for (const [queue, read, expired] of [
   });
 }
 
-test('a long transaction is not restarted by the expiry of a field that it does not prolong', async () => {
+test('a long-running transaction is not restarted when a hash field expires whose TTL it does not change', async () => {
   const world = await worldWithSets();
   await ask(world, 'HSETEX h EX 1000 FIELDS 1 kept v', 'HSETEX h PX 10 FIELDS 1 f v');
   const client = start(world, 'MULTI', 'HPERSIST h FIELDS 1 kept', 'ZUNIONSTORE out 2 a b', 'EXEC');
@@ -204,7 +205,7 @@ test('a long transaction is not restarted by the expiry of a field that it does 
   assert.match((await answered(world, client, 4))[3] ?? '', /\b1\W+6000/);
 });
 
-test('a large transaction keeps the consistency level that it sets', async () => {
+test('a consistency level set inside a long-running transaction stays in effect after it', async () => {
   const world = await worldWithSets();
   const replies = await ask(
     world,
@@ -232,7 +233,7 @@ for (const [kind, command, reply] of [
   });
 }
 
-test('a command that runs leaderless does not reuse work that it prepared as leader', async () => {
+test('a large MSET that is retried without a leader does not reuse the work begun as leader', async () => {
   const world = await RespWorld.open();
   const { info } = world.server;
   const runner = new ForwardedRunner(info, info.table);
@@ -248,7 +249,7 @@ for (const [kind, last] of [
   ['command', 'INCR n'],
   ['script', evalOf("return redis.call('INCR', 'n')")],
 ] as const) {
-  test(`a long transaction writes nothing if the disk is full for one ${kind} of it`, async (t) => {
+  test(`a long-running transaction aborts and writes nothing if a ${kind} in it hits a full disk`, async (t) => {
     const world = await worldWithSets();
     const { engine } = world.node;
     const client = start(world, 'MULTI', 'SET first 1', 'ZINTERCARD 2 a a', last, 'ZINTERCARD 2 a a', 'EXEC');

@@ -18,7 +18,7 @@ function restarted(world: RespWorld): Promise<RespWorld> {
   return RespWorld.open({ hasLedger: false, disk: { image: world.disk.snapshot('dropped') } });
 }
 
-test('a recorded multi-slot example has truncated, escaped keys and no values, and survives a restart', async () => {
+test('a recorded cross-slot command has truncated, escaped keys and no values, and survives a restart', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'MULTI', 'SELECT 2', `APPEND \x1b[2J\n\xff secret`, `APPEND ${'k'.repeat(1000)} secret`, 'EXEC');
   const { uses } = (await restarted(world)).node;
@@ -27,7 +27,7 @@ test('a recorded multi-slot example has truncated, escaped keys and no values, a
   assert.equal(uses.of(0).verdict, 'safe');
 });
 
-test('frequent multi-slot uses are sampled, and the first one after a reset is recorded', async () => {
+test('frequent cross-slot commands are sampled, and the first after TORC.DB CLEARUSES is recorded', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
   await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
@@ -39,7 +39,7 @@ test('frequent multi-slot uses are sampled, and the first one after a reset is r
   assert.equal(example(), "EXISTS with keys 'a' and 'b'");
 });
 
-test('after a release without the record has run, multi-slot use is unknown until it is cleared', async () => {
+test('cross-slot usage is reported as unknown after an older release ran, until TORC.DB CLEARUSES', async () => {
   const old = await RespWorld.open({ hasLedger: false });
   old.node.engine.setState(STATE_BOOT_COUNT, old.node.identity.boot + 1);
   const world = await restarted(await restarted(old));
@@ -49,7 +49,7 @@ test('after a release without the record has run, multi-slot use is unknown unti
   assert.deepEqual([uses.of(0).verdict, uses.of(1).verdict], ['safe', 'unknown']);
 });
 
-test('a damaged record makes multi-slot use unknown, and does not stop the node', async () => {
+test('a corrupt usage file makes cross-slot usage unknown, and does not prevent startup', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'RENAME a b');
   world.disk.flipBit(USAGE_FILE, 20, 0);
@@ -60,7 +60,7 @@ for (const [how, always] of [
   ['in one turn', []],
   ['in slices', ['script-runs-long']],
 ] as const) {
-  test(`a script without declared keys is recorded if its transaction runs ${how}`, async () => {
+  test(`a script's access to an undeclared key is recorded as cross-slot usage if it runs ${how}`, async () => {
     const world = await RespWorld.open({ hasLedger: false, always });
     await run(world, 'MULTI', "EVAL return(redis.call('INCR','a')) 0", 'EXEC');
     assert.match(world.node.uses.of(0).fails?.example ?? '', /^script \w+ calling INCR on 'a' in another slot$/);

@@ -79,7 +79,7 @@ function goodput(answers: readonly Answer[], second: number): number {
   return (due.filter(({ reply, tookMs }) => !REFUSAL.test(reply) && tookMs <= 200).length * COMMAND_MS) / 1000;
 }
 
-test('at three times capacity, goodput holds, rejections are fast and have no effect, and the node recovers', async () => {
+test('at three times its capacity, a node keeps 80 % goodput, rejects the excess quickly, and recovers', async () => {
   const world = await open(BUDGET_MS);
   const answers = await openLoop(world, [0.5, 3, 3, 0.5, 0.5]);
   const refusals = answers.filter(({ reply }) => REFUSAL.test(reply));
@@ -92,7 +92,7 @@ test('at three times capacity, goodput holds, rejections are fast and have no ef
   assert.deepEqual(world.server.info.overloaded, { node: refusals.length, ring: 0 });
 });
 
-test('a flood that is costly to reject is left in the socket, so most commands still run', async () => {
+test('when rejecting costs as much as executing, backpressure lets most commands of a flood run', async () => {
   const world = await open(BUDGET_MS);
   world.server.info.stats.overloaded = (_command, calls): void => world.clock.block(calls * COMMAND_MS);
   const client = new PlainClient(world);
@@ -110,7 +110,7 @@ test('without a latency budget, overload rejects nothing, and replies come too l
   assert.ok(goodput(answers, 1) < 0.1);
 });
 
-test('a pipeline within the budget is not rejected, nor is a sequential client during a flood', async () => {
+test('a flooding client causes no rejections for a client that waits for each reply', async () => {
   const world = await open(BUDGET_MS);
   const [patient, flood] = [new PlainClient(world), new PlainClient(world)];
   const burst = repeated(150, () => 'SET a 1');
@@ -134,7 +134,7 @@ test('the time that a command takes to arrive does not count against the budget'
 
 const SLOW = repeated(300, () => 'PING');
 
-test('connection commands run in order past the budget, and malformed input still gets its error', async () => {
+test('past the latency budget, SELECT, WATCH and ECHO still run, and malformed input gets its error', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const replies = await ask(world, [...SLOW, 'SET a 1', 'SELECT 1', 'GET', 'WATCH a', 'GET a', 'ECHO e'], client);
@@ -145,7 +145,7 @@ test('connection commands run in order past the budget, and malformed input stil
   assert.match(client.replies.at(-1) ?? '', /does not end with CRLF/);
 });
 
-test('a transaction runs completely or not at all, wherever the budget runs out', async () => {
+test('a transaction is applied entirely or aborted, at whichever command the latency budget expires', async () => {
   const world = await open(BUDGET_MS);
   const outcomes = new Set<boolean>();
   const transaction = ['MULTI', ...repeated(10, () => 'INCR a'), 'EXEC'];
@@ -163,7 +163,7 @@ test('a transaction runs completely or not at all, wherever the budget runs out'
   assert.deepEqual(await ask(world, ['GET a']), ['nothing']);
 });
 
-test('a sequential client has its full budget again after a rejection', async () => {
+test("after an OVERLOADED error, the client's next pipeline gets a full latency budget", async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const sets = repeated(300, () => 'SET a 1');
@@ -171,7 +171,7 @@ test('a sequential client has its full budget again after a rejection', async ()
   assert.deepEqual(new Set(await ask(world, sets.slice(0, 150), client)), new Set(['OK']));
 });
 
-test('while the disk stalls, a connection that waits for it starts no more writes', async () => {
+test('while a disk sync stalls, further writes of the waiting connection get OVERLOADED', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const { server } = world;
@@ -191,7 +191,7 @@ test('while the disk stalls, a connection that waits for it starts no more write
   );
 });
 
-test('a client that has turned replies off is not refused', async () => {
+test('under CLIENT REPLY OFF, commands are never rejected for overload', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   client.send('CLIENT REPLY OFF', ...repeated(400, () => 'INCR a'), 'CLIENT REPLY ON');

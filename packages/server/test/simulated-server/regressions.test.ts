@@ -63,7 +63,7 @@ test("a rejected SET gets DISKFULL even if another client's DEL commits later in
   }
 });
 
-test("a SET gets DISKFULL if another client's DEL forces a stamp ceiling write, and the DEL succeeds", async () => {
+test('on a full disk a pending SET fails, and a DEL that must persist the timestamp ceiling succeeds', async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [one, other] = [world.connect(), world.connect()];
   other.send(set('b'));
@@ -83,7 +83,7 @@ test("a SET gets DISKFULL if another client's DEL forces a stamp ceiling write, 
   assert.deepEqual(codes(other), ['OK', '1', 'nothing']);
 });
 
-test('a pipelined SET, no-op DEL and GET are answered across a write of the stamp ceiling', async () => {
+test('a pipelined SET, no-op DEL and GET are answered correctly after the clock jumps forward', async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty });
     const client = world.connect();
@@ -154,7 +154,7 @@ test('a client that does not read is paused, and gets every reply once it reads'
   assert.ok(client.socket.takenBytes > 50 * 100 * 1024);
 });
 
-test('commands paused at 256 KiB of replies behind a rejected write are all answered correctly', async () => {
+test('a pipeline paused by its reply backlog is fully answered after its first write gets DISKFULL', async () => {
   for (const tail of [0, 3, 400]) {
     const world = await RespWorld.open(SLOW_POOL);
     const client = world.connect();

@@ -31,7 +31,7 @@ function fieldOf(info: string, name: string): string | undefined {
   return new RegExp(`^${name}:(.*)\r$`, 'm').exec(info)?.[1];
 }
 
-test('SCAN has a separate limit on the deleted keys that one page skips', async () => {
+test('one SCAN call skips thousands of deleted keys regardless of COUNT, but only up to a limit', async () => {
   const { ask } = await open();
   const scanAfterDeleting = async (count: number): Promise<{ pages: number; kept: number }> => {
     await ask(`MSET ${words(count, (n) => `gone${n} v`)}`, `DEL ${words(count, (n) => `gone${n}`)}`);
@@ -135,7 +135,7 @@ test('INFO counts the keys that have an expiry, in memory and in tables', async 
   assert.match(await ask('MULTI', 'INFO keyspace', 'EXEC'), /db0:keys=3,expires=1,/);
 });
 
-test('INFO does not block the node on a sync of the writes before it', async (context) => {
+test('INFO counts the keys of uncommitted writes without forcing a blocking disk sync', async (context) => {
   const { world, ask } = await open();
   await ask('SET a v EX 100');
   const blockingSyncs = context.mock.method(world.node.engine, 'commitNow').mock;

@@ -22,7 +22,7 @@ const BRANCHES = [
   'sync-on-the-pool',
 ];
 
-test(`${RUNS} runs from fresh seeds: every command is answered once, in order, and durably`, async () => {
+test(`in ${RUNS} random simulations, every command is answered once, in order, and durably`, async () => {
   const reached = new Set<string>();
   let replies = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + RUNS; seed += 1) {
@@ -45,7 +45,7 @@ test('the same seed reproduces the same run', async () => {
 });
 
 for (const bug of ['ack-before-sync', 'full-disk-batch-kept-in-memory'] as const) {
-  test(`the planted bug ${bug} is found`, async () => {
+  test(`the simulation detects the deliberately injected bug ${bug}`, async () => {
     for (let seed = 1; seed <= 60; seed += 1) {
       const found = await RespRun.run(seed, [bug]).then(
         ({ violations }) => violations.length > 0,

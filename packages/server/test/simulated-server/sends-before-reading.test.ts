@@ -47,7 +47,7 @@ test('a pipeline with large replies is read completely before the client reads, 
   );
 });
 
-test('commands with short replies keep running while the replies use less memory than the input', async () => {
+test('a client can send 60,000 GETs before it reads, and the node buffers less than half their size', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world, CHUNK_BYTES);
   const count = 60_000;

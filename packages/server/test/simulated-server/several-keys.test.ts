@@ -64,7 +64,7 @@ test('multi-key commands work when all their keys are on disk', async () => {
   }
 });
 
-test('a transaction over cold keys pauses only its own connection, and runs in one turn', async () => {
+test('a transaction that must load keys from disk delays only its own connection', async () => {
   const world = await coldWorld();
   const [client, other] = [new PlainClient(world), new PlainClient(world)];
   client.send(

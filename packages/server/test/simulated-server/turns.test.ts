@@ -65,7 +65,7 @@ test('a long pipeline is spread over event-loop turns, and answered completely a
   assertBounded(turns, 1000);
 });
 
-test('the writes of a long pipeline are committed per turn, so the first are answered before the last run', async () => {
+test('the first writes of a long pipeline are committed and answered before its last ones run', async () => {
   const world = await RespWorld.open({ cruelty: 0, disk: { faults: { nowMs: 0 } } });
   const turns = watchTurns(world);
   const client = new PlainClient(world);
@@ -100,7 +100,7 @@ test('clients with long pipelines are served round-robin, and do not starve a cl
   assertBounded(turns, 10 * 400 + 1);
 });
 
-test("a new command waits for at most one turn's share of another client's long pipeline", async () => {
+test("a new command waits for at most one event-loop turn of another client's long pipeline", async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const busy = new PlainClient(world);

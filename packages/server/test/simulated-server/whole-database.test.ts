@@ -54,7 +54,7 @@ const MODES: Readonly<Record<string, RespWorldOptions>> = {
 
 for (const [mode, options] of Object.entries(MODES)) {
   describe(`whole-database commands, run ${mode}`, () => {
-    test("the commands see stored keys in memory and on disk, changed by the transaction's own writes", async () => {
+    test("in a transaction, key listings and counts include stored keys and the transaction's own writes", async () => {
       const world = await RespWorld.open({ ...options, hasLedger: false, engine: { blockBytes: 256 } });
       const keys = new Set<string>();
       for (let round = 0; round < 12; round += 1) {
@@ -77,7 +77,7 @@ for (const [mode, options] of Object.entries(MODES)) {
       assert.match(reply ?? '', /nothing was written.* 3\|c,d,k0\|c,d,k0\|1/);
     });
 
-    test('an expired key is not listed unless it is written again, and FLUSHDB removes it from the count', async () => {
+    test('in a transaction, KEYS omits an expired key unless it is set again, and FLUSHDB zeroes DBSIZE', async () => {
       const world = await filled(1, options);
       await ask(world, 'SET gone v PX 20', 'SET back v PX 20');
       await world.scheduler.runFor(25);
@@ -138,7 +138,7 @@ test("a transaction and a script list only the user's keys", async () => {
   assert.equal(replies.at(-1), '[[k7], k7, [0, [k7]]]');
 });
 
-test('a long transaction is not applied during the flush of a database that it selects', async () => {
+test('a long-running transaction waits for a FLUSHDB of the database that it selects', async () => {
   const world = await filled(1, MODES['in slices']);
   const { engine, holds } = world.node;
   const writer = new PlainClient(world);
@@ -151,7 +151,7 @@ test('a long transaction is not applied during the flush of a database that it s
   assert.ok(await world.scheduler.runUntil(() => engine.valueCount(1) === 5000, 10_000));
 });
 
-test('FLUSHALL keeps a key that is written meanwhile to a database that was empty', async () => {
+test('FLUSHALL keeps a key that is concurrently written to a database that was empty when it began', async () => {
   const world = await filled(5000);
   const [flusher, writer] = [new PlainClient(world), new PlainClient(world)];
   flusher.send('FLUSHALL');

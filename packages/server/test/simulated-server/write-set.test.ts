@@ -21,20 +21,20 @@ test('a command that fails at its second key writes nothing, alone and within EX
   assert.equal(replies.at(-1), 'kept!');
 });
 
-test('commands within EXEC see its earlier writes, also DBSIZE', async () => {
+test("commands in a transaction, including DBSIZE, see the transaction's earlier writes", async () => {
   const world = await RespWorld.open({});
   const replies = await ask(world, 'MULTI', 'MSET a 1 b 2', 'INCR a', 'DEL b', 'DBSIZE', 'RENAME a c', 'GET c', 'EXEC');
   assert.deepEqual(replies.at(-1)?.match(/\w+/g), ['OK', '2', '1', '1', 'OK', '2']);
 });
 
-test('the dot that TORC.PUT returns within EXEC is the stored one', async () => {
+test('the version id that TORC.PUT returns in a transaction is the one that is stored', async () => {
   const world = await RespWorld.open({});
   const [exec, siblings] = (await ask(world, 'MULTI', 'SET a x', 'TORC.PUT a y', 'EXEC', 'TORC.SIBLINGS a')).slice(-2);
   const dot = /\d+:\d+/;
   assert.equal(dot.exec(exec ?? '')?.[0] ?? assert.fail(), dot.exec(siblings ?? '')?.[0]);
 });
 
-test('an attempt that is abandoned for a disk read leaves no write and no statistics', async () => {
+test('a command that restarts after a disk read writes once, and is counted once', async () => {
   const world = await RespWorld.open({ cruelty: 1, disk: { faults: { laterMs: [50, 50] } } });
   await ask(world, 'SET cold 1', 'SET colder 2');
   await world.scheduler.settle(world.node.flush());

@@ -46,7 +46,7 @@ test('the error for an unusable file names the file and the cause', async () => 
   assert.throws(() => loadCertificates(n1), /ca\.crt contains a damaged certificate/);
 });
 
-test('changed files are reloaded once they match each other, and a persistent error is reported once', async () => {
+test('a new certificate and key are loaded only once they match, and a missing file is reported once', async () => {
   using authority = await TestAuthority.make();
   const old = await authority.node('n1');
   const certificates = loadCertificates(old);
@@ -105,7 +105,7 @@ test('a certificate or authority that clients could not use does not replace a g
   assert.equal(reload(certificates), 'reloaded');
 });
 
-test('an expired current certificate does not block reloading the CA', async () => {
+test("a changed CA file is reloaded even if the node's own certificate has expired", async () => {
   using authority = await TestAuthority.make();
   using other = await TestAuthority.make();
   const files = await authority.node('n1', { endsMs: Date.now() - DAY_MS });
@@ -114,7 +114,7 @@ test('an expired current certificate does not block reloading the CA', async () 
   assert.equal(reload(certificates), 'reloaded');
 });
 
-test('the peer CA can change only in steps that keep the members connected', async () => {
+test('a reload of the peer CA is rejected unless the new file overlaps with the current CAs', async () => {
   using old = await TestAuthority.make();
   using next = await TestAuthority.make();
   const [files, renewed] = [await old.node('n1'), await next.node('n1')];

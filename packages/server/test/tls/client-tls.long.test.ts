@@ -106,7 +106,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
     await silent.closed;
   });
 
-  test('admits a known address when idle unauthenticated connections have filled the node', async () => {
+  test('at the connection limit, a previously seen client displaces idle unauthenticated connections', async () => {
     await using small = await TorcProcess.start('--tls-port', '0', '--max-connections', '4', ...own.flags);
     const tlsPort = tlsPortOf(small);
     using first = await RawClient.connectTls(tlsPort, app.pem);

@@ -69,7 +69,7 @@ async function connectThroughRelay(
 }
 
 for (const isTls of [false, true]) {
-  test(`an immediate push leaves the process while its event loop is blocked, over ${isTls ? 'TLS' : 'TCP'}`, async () => {
+  test(`a flushed message is sent even while the event loop is blocked, over ${isTls ? 'TLS' : 'TCP'}`, async () => {
     await using stack = new AsyncDisposableStack();
     const relayed = new Int32Array(new SharedArrayBuffer(4));
     const connection = await connectThroughRelay(stack, relayed, isTls);

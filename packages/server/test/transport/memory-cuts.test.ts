@@ -90,7 +90,7 @@ it('a lasting link failure times out on both sides', () =>
     await comes(() => near.log.includes('closed timed-out') && far.log.includes('closed timed-out'));
   }));
 
-it('when a node vanishes, its peers see inbound and outbound connections reset, and it sees nothing', () =>
+it('killing a node resets its connections at its peers, and delivers no event to the node itself', () =>
   three(async ({ network, dial, clocks }) => {
     const opened = await dial('a', 'b');
     const taken = await dial('c', 'a');

@@ -74,7 +74,7 @@ test('pending handshakes are limited to a few dozen, and established peers stay 
   for (const raw of [friend, ...unknownPeers]) raw.socket.destroy();
 });
 
-test('the handshake reply repeats the connection kind, and a message may follow the hello at once', async () => {
+test('the handshake reply echoes the connection type, even if a message arrives together with the hello', async () => {
   await using port = await openPort(identityOf('a'));
   const raw = await RawPeer.connect(port.port);
   raw.socket.write(Buffer.concat([helloFrame(identityOf('b')), frameOf(MESSAGE, 1, Uint8Array.of(7))]));

@@ -18,7 +18,7 @@ function events(tracker: MasterTracker, text: string, nowMs: number): string[] {
   return tracker.update(ring(text), nowMs).map(({ channel, node, master }) => `${channel} ${node.name} ${master.name}`);
 }
 
-test('a master that is down or quiesced is replaced at once, and becomes a replica that is down', () => {
+test('a master that is down or in maintenance is replaced at once, and announced as a down replica', () => {
   for (const text of ['-a b c', '~a b c']) {
     const tracker = new MasterTracker(ring('a b c'));
     assert.equal(tracker.masterIn(ring(text))?.name, 'b');
@@ -27,7 +27,7 @@ test('a master that is down or quiesced is replaced at once, and becomes a repli
   }
 });
 
-test('a live master is replaced only after the same node has continuously been the better candidate', () => {
+test('a live master is replaced only after another node has been the best candidate for the whole delay', () => {
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, 'b a c', 0), []);
   assert.deepEqual(events(tracker, 'a b c', 1), []);
@@ -49,7 +49,7 @@ test('a master that has left the ring is replaced', () => {
   assert.deepEqual(events(new MasterTracker(ring('a b c')), 'b c', 0), ['+switch-master a b']);
 });
 
-test('a node without a majority names itself when asked, but announces nothing', () => {
+test('a node without a majority reports itself as the master, but publishes no Sentinel events', () => {
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, '-a -b c', 0), []);
   assert.equal(tracker.masterIn(ring('-a -b c'))?.name, 'c');
@@ -57,6 +57,6 @@ test('a node without a majority names itself when asked, but announces nothing',
   assert.equal(tracker.masterIn(ring('a b c'))?.name, 'a');
 });
 
-test('if no node is in service, a live one is named as master', () => {
+test('if every node is down or in maintenance, one in maintenance is reported as the master', () => {
   assert.equal(new MasterTracker(ring('a b c')).masterIn(ring('-a ~b ~c'))?.name, 'b');
 });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { LivePageFeed, livePageUrlOf } from '@torc/testkit/clients/live-page-feed';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
-test('the live feed continues as a node becomes a ring, with membership changes and scaling decisions', {
+test('the dashboard feed continues as a standalone node grows into a ring, and shows each scaling step', {
   timeout: 300_000,
 }, async () => {
   await using ring = new ResizableRing();

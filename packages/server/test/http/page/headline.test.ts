@@ -48,7 +48,7 @@ test('without a majority, the headline does not claim that nothing is lost', () 
   );
 });
 
-test('an outage outranks other problems, and one that needs an operator outranks a transient one', () => {
+test('the headline prefers an outage to other problems, and a full disk to a lagging node', () => {
   assert.deepEqual(headline({ problems: [BEHIND, FULL] }, DOWN, {}, {}).more, [FULL, BEHIND]);
   assert.deepEqual(headline({ problems: [BEHIND, FULL] }, {}, {}, { state: 'catching up' }), {
     tone: 'warning',
@@ -59,7 +59,7 @@ test('an outage outranks other problems, and one that needs an operator outranks
   assert.equal(headline({ problems: ['the disk is full: free some space'] }, {}).sentence, 'The disk is full.');
 });
 
-test('a node that catches up or rebuilds needs no operator', () => {
+test('a node that is catching up or rebuilding is shown as busy, not as a warning', () => {
   const late = headline({ problems: [BEHIND] }, {}, {}, { state: 'catching up', missedWrites: 1 });
   assert.deepEqual([late.tone, late.sentence], ['busy', 'n3 is catching up; it lacks at least 1 write.']);
   const rebuilding = headline(
@@ -69,7 +69,7 @@ test('a node that catches up or rebuilds needs no operator', () => {
   assert.deepEqual([rebuilding.tone, rebuilding.sentence], ['busy', 'n1 is rebuilding 9 replicas.']);
 });
 
-test('during a membership change, the headline shows its progress or its obstacle instead of the lag', () => {
+test('during a membership change, the headline shows its progress or what it waits for, not the lag', () => {
   const moving = headline({ changes: [CHANGE], problems: [BEHIND] }, {}, {}, { state: 'catching up' });
   assert.deepEqual(
     [moving.tone, moving.sentence, moving.more],

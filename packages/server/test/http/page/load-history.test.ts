@@ -13,7 +13,7 @@ function load(change: Partial<Load> = {}): Load {
 
 const timesOf = (history: LoadHistory, sinceMs = 0): number[] => history.since(sinceMs).map(({ timeMs }) => timeMs);
 
-test('a sample sums the rates of the nodes, and takes the maximum of the other figures', () => {
+test("a load sample sums the nodes' request rates, and takes the maximum latency, disk and memory use", () => {
   const history = new LoadHistory();
   history.add(5001, [
     load({ commandsPerSecond: 10, errorsPerSecond: 1, diskBytes: 7, memoryBytes: 2 }),
@@ -39,7 +39,7 @@ test('measurements within five seconds are averaged, and the latency keeps its p
   );
 });
 
-test('the history keeps one hour, also across a pause', () => {
+test('samples older than one hour are dropped, also after a gap in sampling', () => {
   const history = new LoadHistory();
   for (let nowMs = 0; nowMs <= 1.1 * HISTORY_MS; nowMs += SAMPLE_INTERVAL_MS) history.add(nowMs, [load()]);
   assert.equal(timesOf(history).length, 720);
@@ -48,7 +48,7 @@ test('the history keeps one hour, also across a pause', () => {
   assert.deepEqual(timesOf(history), [3 * HISTORY_MS]);
 });
 
-test('after the clock is set back, times stay in order and a viewer gets the new sample', () => {
+test('after the clock is set back, samples stay in time order, and the newest is still delivered', () => {
   const history = new LoadHistory();
   for (const nowMs of [5000, 10_000, 15_000, 20_000]) history.add(nowMs, [load()]);
   assert.deepEqual(timesOf(history, 15_000), [15_000, 20_000]);
@@ -57,7 +57,7 @@ test('after the clock is set back, times stay in order and a viewer gets the new
   assert.deepEqual(timesOf(history, 20_000), [10_000]);
 });
 
-test('rates survive a reset of the counters and a restart', () => {
+test('the command rate restarts at 0 after a counter reset or a node restart', () => {
   const meter = new LoadMeter();
   const rateAt = (runId: string, monotonicMs: number, commands: number): number | undefined => {
     const report: MemberReport = {
@@ -80,7 +80,7 @@ test('rates survive a reset of the counters and a restart', () => {
   assert.equal(rateAt('b', 10_000, 9040), 40);
 });
 
-test('the end of a backlog is estimated from its decline since the peak', () => {
+test("a backlog's completion time is estimated from how fast it has shrunk since its peak", () => {
   const tracker = new TaskTracker();
   const at = (nowMs: number, left: number, waitsFor: string | null = null): unknown[] =>
     tracker

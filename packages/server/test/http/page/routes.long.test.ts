@@ -58,7 +58,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     assert.equal((await fetch(`${url}page/style.css`, { headers })).status, 200);
   });
 
-  test('every element of each type is on exactly one page', async () => {
+  test('paging through a collection of any type returns each element exactly once', async () => {
     // More elements than a compact collection has, because that comes in one page.
     const names = Array.from({ length: 520 }, (_, at) => `e${at + 100}`);
     await client.command('HSET', 'all:hash', ...names.flatMap((name) => [name, 'v']));
@@ -126,7 +126,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));
   });
 
-  test('a restricted user sees no other keys, and loses the feed when its permissions are revoked', async () => {
+  test('a restricted user sees only permitted keys, and its event stream ends when access is revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     using all = await LivePageFeed.open(url);
@@ -193,7 +193,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     await assert.rejects(LivePageFeed.open(url), /^Error: 401 /);
   });
 
-  test('viewers share one poll, their number is limited, and they do not delay a stop', async () => {
+  test('event streams share one status poll, are limited in number, and do not delay shutdown', async () => {
     const open = (): Promise<LivePageFeed> =>
       until('a free place', 60_000, () => LivePageFeed.open(url).catch(() => undefined));
     const feeds = await Promise.all(Array.from({ length: MAX_VIEWERS }, open));

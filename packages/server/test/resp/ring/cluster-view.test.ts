@@ -59,7 +59,7 @@ test('SLOTS lists a node again when it is back', async () => {
   for (const hosts of await hostsByRange(ring, 'n1')) assert.equal(distinct(hosts), 'n1,n2,n3');
 });
 
-test('no member names a quiesced member as a master, even where it has no replica itself', async () => {
+test('no node lists a member in maintenance as a master, even for slots that the node does not store', async () => {
   const ring = await SimRing.start(4, SHARDED);
   await ring.pipeline('n1')('TORC.QUIESCE n2 60000');
   await ring.pass(3000);

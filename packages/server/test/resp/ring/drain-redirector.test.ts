@@ -40,7 +40,7 @@ describe('a member that has handed over its last replica', () => {
     await ring.drain('n4');
   });
 
-  test('answers MOVED to node-redis 5 for one second', async () => {
+  test('redirects a node-redis 5 cluster client with MOVED for one second, and then serves it again', async () => {
     for (const reply of await cluster5(`SET ${own} 1`, `SET ${own} 2`)) {
       assert.match(reply as string, /^-MOVED \d+ n[123]:7379$/);
     }
@@ -48,7 +48,7 @@ describe('a member that has handed over its last replica', () => {
     assert.deepEqual(await cluster5(`GET ${own}`), ['v']);
   });
 
-  test('pushes the new masters of all slots only to node-redis 6, and keeps serving it', async () => {
+  test('pushes SMIGRATED for all slots only to node-redis 6 clients, and keeps serving them', async () => {
     assert.deepEqual(Object.keys(pushes), ['version6']);
     const [[kind, , moves]] = pushes['version6'] as [[string, number, [string, string, string][]]];
     assert.equal(kind, 'SMIGRATED');
@@ -64,7 +64,7 @@ describe('a member that has handed over its last replica', () => {
     assert.deepEqual(await version6(`GET ${own}`), ['v']);
   });
 
-  test('keeps serving other libraries, non-cluster clients and new connections', async () => {
+  test('does not redirect clients other than node-redis, non-cluster clients or new connections', async () => {
     for (const ask of [otherLibrary, plain5, await connect('late', 2, 'node-redis', '5.12.1')]) {
       assert.deepEqual(await ask(`GET ${own}`), ['v']);
     }

@@ -35,7 +35,7 @@ function distinct(keys: readonly string[]): string[] {
   return [...new Set(keys)].sort();
 }
 
-test('CLUSTER SLOTS first mentions each master in that role, because redis-py keeps the first role', async () => {
+test('CLUSTER SLOTS lists each node as a master before it lists it as a replica, as redis-py needs', async () => {
   const ring = await filledRing();
   const [ranges] = (await ring.pipeline('n1')('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
   const roles = new Map<string, string>();
@@ -63,7 +63,7 @@ test('no key is missed when leaders move to a node that has been scanned', async
   );
 });
 
-test('no key is missed when leaders move to a node that was not a master, and duplicates eventually stop', async () => {
+test('per-node scans miss no key when a node becomes a master midway, and later return no duplicates', async () => {
   const ring = await filledRing();
   await quiesce(ring, 'n2', 3_600_000);
   const first = await scan(ring, 'n1');

@@ -49,7 +49,7 @@ test('replies are sent in command order, whatever the order in which they arrive
   );
 });
 
-test('a command conflicts with an earlier one on the same key until that has its reply', () => {
+test('a command must wait for an earlier one on the same key until that one has its reply', () => {
   const replies = new ReplyQueue(() => {});
   const [first, second] = [begin(replies, [1, 2]), begin(replies, [3])];
   assert.equal(replies.lastConflict(hashes([1]), false), first);
@@ -68,7 +68,7 @@ test('a command in an unsharded database conflicts with all others', () => {
   assert.equal(replies.lastConflict(4, false), unsharded);
 });
 
-test('the in-flight limit is higher for commands with small replies, and higher still if they are chained', () => {
+test('64 commands with small replies may be in flight, or 256 if each is ordered after the previous one', () => {
   const limitOf = (traits: Partial<ReplySlot>): number => {
     const replies = new ReplyQueue(() => {});
     let count = 0;
@@ -121,7 +121,7 @@ test('the in-flight limit grows after small replies, and drops after large repli
   assert.equal(replies.heldBytes, 0);
 });
 
-test('draining stops at the byte limit, and keeps the remaining replies', () => {
+test('moving replies to the output buffer stops at the byte limit, and the rest stay queued', () => {
   const replies = new ReplyQueue(() => {});
   const buffer = new ReplyBuffer();
   const slots = [begin(replies, []), begin(replies, [])];

@@ -35,7 +35,7 @@ for (const at of ['n1', 'n2', 'n4'] as const) {
   });
 }
 
-test('WAIT covers every write since the previous WAIT', async () => {
+test('WAIT reports the lowest follower count among all writes since the previous WAIT', async () => {
   const ring = await SimRing.start(4, { partitionBits: 4 });
   const ask = ring.pipeline('n1');
   const [ranges] = (await ask('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
@@ -50,7 +50,7 @@ test('WAIT covers every write since the previous WAIT', async () => {
   assert.deepEqual(await ask(`SET ${onN4} 1`, `SET ${elsewhere} 2`, 'WAIT 2 500'), ['OK', 'OK', 1]);
 });
 
-test('WAIT covers hinted writes, transactions and multi-key writes', async () => {
+test('WAIT counts the followers of a transaction, an MSET and a write at consistency level ONE', async () => {
   const ring = await SimRing.start(3, { partitionBits: 4 });
   const ask = ring.pipeline('n2');
   for (const commands of [['MULTI', 'INCR n', 'EXEC'], ['MSET a 1 b 2 c 3'], ['TORC.LEVEL WRITE one', 'SET k v']]) {

@@ -62,7 +62,7 @@ const FORMS = {
 };
 type Form = keyof typeof FORMS;
 
-test('every command has a work-limit case, or a listed exemption', () => {
+test('every command has a test of its work per event-loop turn, or is listed as exempt', () => {
   const tested = Object.values(SUITES).flatMap(({ cases }) => cases.map((one) => commandOf(caseOf(one)).name));
   const listed = [
     ...new Set(tested),
