@@ -145,7 +145,7 @@ export interface Preparation {
 
 /** The work of a command in a long run. It must have copied whatever it needs from the abandoned call. */
 export interface LongRunWork {
-  /** Present if the work runs scripts. The hold is then exclusive. */
+  /** Present if the work runs scripts. The lock is then exclusive. */
   readonly scope?: HoldScope | undefined;
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
@@ -168,7 +168,7 @@ export interface LongRunContext {
   nested(call: Call, command: Command): Promise<void>;
   /** Runs a generator to its end. */
   steps(steps: Generator<void, void, void>): Promise<void>;
-  /** Ends the run unless its hold is valid. Call it after each wait. */
+  /** Ends the run unless its lock is valid. Call it after each wait. */
   requireHold(): void;
 }
 

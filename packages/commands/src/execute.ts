@@ -82,7 +82,7 @@ function loadFor(
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
 
-/** Returns a promise if a long run holds the command's keys. After the wait, it resolves to `next`. */
+/** Returns a promise if a long run has locked the command's keys. After the wait, it resolves to `next`. */
 function waitForHolds(call: Call, command: Command, next: Preparation): Promise<Preparation> | undefined {
   const hold = call.node.holds.any ? conflictingHold(call, command) : undefined;
   if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY_ERROR) });

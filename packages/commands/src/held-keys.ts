@@ -1,6 +1,6 @@
 /**
- * Decides whether a command must wait because a long run holds its keys. Only a command's first keys are checked. If it
- * writes another held key, the long run starts again.
+ * Decides whether a command must wait because a long run locks its keys. Only a command's first keys are checked. If it
+ * writes another locked key, the long run starts again.
  */
 import type { KeyHold } from '@torc/node/store/key-hold';
 import type { Call } from './call.ts';
@@ -10,12 +10,12 @@ import { firstKeysOf, MAX_INSPECTED_KEYS, queuedCalls } from './table/keys.ts';
 export const BUSY_ERROR =
   'BUSY a script that has run for a long time holds these keys: wait, or end it with SCRIPT KILL';
 
-/** Returns a hold for which the command must wait. */
+/** Returns a lock for which the command must wait. */
 export function conflictingHold(call: Call, command: Command): KeyHold | undefined {
   return conflictingScriptHold(call, command) ?? conflictingCommandHold(call, command);
 }
 
-/** Returns the hold of a long command or transaction that has accessed a key which this command may write. */
+/** Returns the lock of a long command or transaction that has accessed a key which this command may write. */
 export function conflictingCommandHold(call: Call, command: Command): KeyHold | undefined {
   if (call.keyspace !== call.node.keyspace || !(command.writes || command.runsQueue === true)) return undefined;
   const holds = sharedHoldsOn(call, command);
@@ -30,7 +30,7 @@ export function conflictingFlushHold({ db, keyspace, node }: Call): KeyHold | un
   return barrier;
 }
 
-/** Returns the holds of the long commands and transactions that have accessed one of this command's keys. */
+/** Returns the locks of the long commands and transactions that have accessed one of this command's keys. */
 export function sharedHoldsOn(call: Call, command: Command): KeyHold[] {
   const holds = call.node.holds.all.filter(({ isExclusive }) => !isExclusive);
   const keys = holds.length === 0 ? [] : firstKeysOf(command, call);

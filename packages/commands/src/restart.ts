@@ -10,13 +10,13 @@ export const RESTART_IN_SLICES: RestartSignal = new RestartSignal('the command m
 /** Thrown if earlier commands have used up this event-loop turn. */
 export const RESTART_NEXT_TURN: RestartSignal = new RestartSignal('the command must run again in a later turn');
 
-/** Thrown if a script would write a key that a long command holds. */
-export const RESTART_KEY_HELD: RestartSignal = new RestartSignal('a long command holds a key of the script');
+/** Thrown if a script would write a key that a long command has locked. */
+export const RESTART_KEY_HELD: RestartSignal = new RestartSignal('a long command has locked a key of the script');
 
 /** Says that the command has only waited, and must be executed from the start. */
 export const RETRY: Preparation = {};
 
-/** Says that the command runs long, and has waited to open its hold. */
+/** Says that the command runs long, and has waited to open its lock. */
 export const RETRY_IN_SLICES: Preparation = {};
 
 /** Says that a script or command on the fast path runs long. It has changed nothing, and must be forwarded instead. */

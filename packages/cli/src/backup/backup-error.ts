@@ -16,10 +16,10 @@ export class LayoutChanged extends BackupError {
 
 /** A request failed for a reason that may pass, such as a failover. */
 export class Interruption extends BackupError {
-  override readonly name: string = 'Interruption';
+  override readonly name: string = 'TransientBackupError';
 }
 
 /** A leader's partition is not the one that the plan named. */
 export class ShareChanged extends Interruption {
-  override readonly name = 'ShareChanged';
+  override readonly name = 'PartitionChangedError';
 }

@@ -51,7 +51,7 @@ export class NodeConnections {
     return planIn(await this.ask(this.#planWords()));
   }
 
-  /** Rejects with an `Interruption` if a retry may succeed, and otherwise with a `BackupError`. */
+  /** Rejects with a `TransientBackupError` if a retry may succeed, and otherwise with a `BackupError`. */
   async ask(words: Words): Promise<Reply> {
     this.throwIfCancelled();
     return this.#askAt(this.#address, words);

@@ -36,7 +36,7 @@ function open(call: Call, opener: typeof openCollection): Hash | undefined {
 
 /**
  * Wraps the collection that was just opened for argument `arg`, after `nowMs` was read. A leader deletes the expired
- * fields that the command finds in it before it replies. Holds learn of them too, so that no long run brings one back.
+ * fields that the command finds in it before it replies. Locks learn of them too, so that no long run brings one back.
  */
 export function wrapHash(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
   const hash = new Hash(collection, nowMs, call.view.expiresAtMs);

@@ -23,7 +23,7 @@ export function scopeOf({ origin, ringHost }: Call): ScriptScope | undefined {
   return new ScriptScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
 }
 
-/** The keys that a long script holds. */
+/** The keys that a long script locks. */
 export function holdScopeOf(call: Call): HoldScope {
   return scopeOf(call) ?? { covers: () => true };
 }

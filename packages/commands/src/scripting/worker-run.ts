@@ -1,6 +1,6 @@
 /**
  * Runs a script as part of a long run (`slicing/long-run.ts`). The Lua code runs in a worker, and the main thread runs
- * each of its commands on the held keys.
+ * each of its commands on the locked keys.
  */
 import { assert } from '@torc/base/assert';
 import type { LongRunContext } from '../command.ts';
@@ -41,7 +41,7 @@ async function serve(run: LongRunContext, worker: WorkerRun, commands: ScriptCom
   const { reply } = commands;
   for (let step = await worker.next(); ; step = await worker.next(reply.bytes.slice(0, reply.end))) {
     run.requireHold();
-    assert(step !== undefined, 'a worker is stopped only when its hold ends');
+    assert(step !== undefined, 'a worker is stopped only when its key lock ends');
     if (step.kind === 'reply') return step.reply;
     if (step.kind === 'limit') throw scriptLimitError(step.problem);
     const command = commands.begin(step);

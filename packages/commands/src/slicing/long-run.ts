@@ -1,5 +1,5 @@
 /**
- * Runs a command, transaction or script in slices, over many event-loop turns, on held keys
+ * Runs a command, transaction or script in slices, over many event-loop turns, on locked keys
  * (`@torc/node/store/key-hold`).
  *
  * Nothing is visible until the run has ended. Its command is then executed again, like a command whose keys have been
@@ -23,7 +23,7 @@ import type { Steps } from './sliced.ts';
 /** Published in `docs/reference/limits.md`. */
 const MAX_SCRIPT_MS = 60_000;
 
-/** How long the keys stay held after the run has ended, if its client has gone or cannot take the reply yet. */
+/** How long the keys stay locked after the run has ended, if its client has gone or cannot take the reply yet. */
 const COLLECT_MS = { exclusive: 100, shared: 1000 };
 
 const END_REPLIES: Readonly<Partial<Record<HoldEndReason, string>>> = {

@@ -30,7 +30,7 @@ async function runQueue(run: LongRunContext, transaction: Transaction<Command>):
   const { queue } = transaction;
   const { stats } = call.server;
   let isChanged = false;
-  // Reading the watched keys again also adds them to the hold.
+  // Reading the watched keys again also adds them to the lock.
   function* checkWatched(): Steps {
     for (const watched of transaction.watched) {
       isChanged ||= hasChanged(call, watched);

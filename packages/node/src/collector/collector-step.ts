@@ -6,7 +6,7 @@
  * 2. An expired head still has its id. It gets a tombstone first, or a slower clock would revive it without its pages.
  * 3. The owner page is freed last, so a sweep finds every unfinished collection.
  * 4. Nothing is written for an id that a long command is building.
- * 5. Replacing a head ends the holds that can see it, so a deleted collection is freed regardless of holds. A live one
+ * 5. Replacing a head ends the locks that can see it, so a deleted collection is freed regardless of locks. A live one
  *    is shared with them (`hold-arbiter.ts`).
  */
 import type { Clock } from '@torc/base/ports/clock';

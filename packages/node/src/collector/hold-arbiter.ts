@@ -1,22 +1,22 @@
 /**
  * Shares a key between the collector and long runs, so that neither starves the other. A write by the collector
- * restarts the runs that hold the key.
+ * restarts the runs that have locked the key.
  *
- * The collector waits for the holds that it finds, but not for later ones. It then has the key for `TURN_MS`, and after
- * that waits again. A run that it has restarted is among the holds that it finds next, so that run can finish.
+ * The collector waits for the locks that it finds, but not for later ones. It then has the key for `TURN_MS`, and after
+ * that waits again. A run that it has restarted is among the locks that it finds next, so that run can finish.
  */
 import type { GarbageEntry } from '../store/collections/garbage-queue.ts';
 import type { KeyHold } from '../store/key-hold.ts';
 
 const TURN_MS = 100;
 
-/** A turn is awaited while it has holds, and has begun once it has an end. */
+/** A turn is awaited while it has locks, and has begun once it has an end. */
 type Turn = { readonly awaited: WeakSet<KeyHold> } | { readonly endMs: number };
 
 export class KeyHoldArbiter {
   readonly #turns = new WeakMap<GarbageEntry, Turn>();
 
-  /** Whether the collector may write the head of `garbage` now. `holds` are the open holds on its key. */
+  /** Whether the collector may write the head of `garbage` now. `holds` are the open locks on its key. */
   mayWrite(garbage: GarbageEntry, holds: readonly KeyHold[], nowMs: number): boolean {
     const turn = this.#turns.get(garbage);
     if (turn !== undefined && 'awaited' in turn) {

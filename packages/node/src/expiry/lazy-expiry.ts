@@ -1,7 +1,7 @@
 /**
  * On a standalone node that reports expiries as keyspace events, deletes the expired values that commands have read.
  * Their events then precede those of the command, as in Redis. A leader does this while it executes the command.
- * Every node also reports such values to its holds.
+ * Every node also reports such values to its locks.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';

@@ -4,7 +4,7 @@
  *
  * 1. A command's first slice of deletions is written in its own turn. Further slices follow one per timer tick, and
  *    the waiting commands take turns.
- * 2. A write restarts the long commands that hold its key. That happens once for an expired key, but a hash can lose
+ * 2. A write restarts the long commands that lock its key. That happens once for an expired key, but a hash can lose
  *    fields all the time. So the deletion of fields waits for such commands, for a limited time.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';

@@ -8,7 +8,7 @@
  *    already have retried it elsewhere.
  * 4. A command that finds an expired value or hash field deletes it, and replies only when the deletion is committed.
  *    It then stays deleted even if the next leader's clock is behind.
- * 5. A long script or command runs outside this class, on held keys. It is then executed again, and applies its
+ * 5. A long script or command runs outside this class, on locked keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
  * 6. A command that follows another in its message runs only if that one has run. Otherwise it is returned, and the
  *    sender keeps the order. A write replicates the replies of the commands before it (`unlogged-replies.ts`).

@@ -46,7 +46,7 @@ export class Expirer {
 
   /**
    * Deletes the key's values that have expired at `cutoffMs`, if any. Returns false when the engine refuses the write,
-   * or a hold still sees one of the values. A later hold cannot, so a retry succeeds. Throws `NEEDS_DISK_ERROR` as
+   * or a lock still sees one of the values. A later lock cannot, so a retry succeeds. Throws `NEEDS_DISK_ERROR` as
    * `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
@@ -59,7 +59,7 @@ export class Expirer {
     return this.#expire(key, cutoffMs);
   }
 
-  /** Returns the holds on the key for which a value is live that has expired at `cutoffMs`. */
+  /** Returns the locks on the key for which a value is live that has expired at `cutoffMs`. */
   #holdsThatSee(key: EngineKey, cutoffMs: number): readonly KeyHold[] {
     const view = this.#view;
     const holds = this.#holds.any ? this.#holds.on(key) : NO_HOLDS;

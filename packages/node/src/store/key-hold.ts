@@ -1,15 +1,15 @@
 /**
- * A lock (*hold*) on keys, for a command, transaction or script that runs over many turns on a private write set.
+ * A lock on keys, for a command, transaction or script that runs over many turns on a private write set.
  *
- * - A hold with a scope is exclusive. It covers all keys that its script may use, and all commands for them wait.
- * - A barrier is an exclusive hold that only makes commands wait, for a flush. No write ends it, and it has no limit.
- * - Any other hold covers the keys that its commands have accessed. Writes to these keys wait, and reads do not.
+ * - A lock with a scope is exclusive. It covers all keys that its script may use, and all commands for them wait.
+ * - A barrier is an exclusive lock that only makes commands wait, for a flush. No write ends it, and it has no limit.
+ * - Any other lock covers the keys that its commands have accessed. Writes to these keys wait, and reads do not.
  *
- * 1. A hold's changes to keys are applied in one turn, or never. Pages of a new collection may be stored earlier,
+ * 1. A lock's changes to keys are applied in one turn, or never. Pages of a new collection may be stored earlier,
  *    because no head refers to them yet.
- * 2. Any other write to a held key ends the hold as `outdated`, so a hold that is still open has seen no stale value.
+ * 2. Any other write to a locked key ends the lock as `outdated`, so a lock that is still open has seen no stale value.
  *    Making commands wait only ensures progress. Hints, and a flush that has already begun, do not wait.
- * 3. Time stands still for a hold, and background expiry leaves the held values that are live at that time.
+ * 3. Time stands still for a lock, and background expiry leaves the locked values that are live at that time.
  */
 import type { CollectionIdentity } from '@torc/collections/pages/page-store';
 import { type EngineKey, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
@@ -19,7 +19,7 @@ import { Keyspace } from './keyspace.ts';
 import type { RecordStore } from './record-store.ts';
 
 /**
- * Why a hold ended:
+ * Why a lock ended:
  * - `released`: its owner has finished.
  * - `outdated`: its keys may have changed, so its commands must run again.
  * - `killed`: a client sent SCRIPT KILL.
@@ -36,7 +36,7 @@ export interface HoldScope {
 export interface HoldOptions {
   /** Absent on a standalone node. */
   readonly partition?: number | undefined;
-  /** Makes the hold exclusive. */
+  /** Makes the lock exclusive. */
   readonly scope?: HoldScope | undefined;
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
@@ -54,7 +54,7 @@ export interface HoldParts {
 }
 
 /**
- * A leader deletes the expired keys that a hold has read, up to this many, before it replies. Background expiry deletes
+ * A leader deletes the expired keys that a lock has read, up to this many, before it replies. Background expiry deletes
  * the rest.
  */
 const MAX_EXPIRED_KEYS = 4096;
@@ -64,18 +64,18 @@ export class KeyHold {
   readonly scope: HoldScope | undefined;
   readonly isReadOnly: boolean;
   readonly isBarrier: boolean;
-  /** The time by which the hold's commands decide expiry. */
+  /** The time by which the lock's commands decide expiry. */
   readonly wallMs: number;
   /** Reads the node's records, and buffers writes until `apply`. Use it only inside `run`. */
   readonly keyspace: Keyspace;
-  /** Resolves when waiting commands should try again, because the hold has ended or has become busy. */
+  /** Resolves when waiting commands should try again, because the lock has ended or has become busy. */
   readonly waited: Promise<void>;
-  /** Whether the hold is exclusive, and so old that commands no longer wait for it. */
+  /** Whether the lock is exclusive, and so old that commands no longer wait for it. */
   isBusy = false;
-  /** Whether a write waits for this hold. Further long runs on its keys then wait too, or the write could starve. */
+  /** Whether a write waits for this lock. Further long runs on its keys then wait too, or the write could starve. */
   isAwaited = false;
   end: HoldEndReason | undefined;
-  /** Called once, when the hold ends. This may happen in the middle of another command's write. */
+  /** Called once, when the lock ends. This may happen in the middle of another command's write. */
   onEnd: () => void = () => {};
   readonly #parts: HoldParts;
   readonly #writes: HoldWriteSet;
@@ -83,9 +83,9 @@ export class KeyHold {
   readonly #expired: EngineKey[] = [];
   /** The new collections of which some pages have been stored. */
   #built: readonly NewCollection[] = [];
-  /** The latest expiry among the hash fields that any command has found expired since the hold was opened. */
+  /** The latest expiry among the hash fields that any command has found expired since the lock was opened. */
   #expiredFieldMs = 0;
-  /** The earliest expiry of a hash field that the hold's commands have postponed or removed. */
+  /** The earliest expiry of a hash field that the lock's commands have postponed or removed. */
   #prolongedFieldMs = Infinity;
   #wake: () => void = () => {};
 
@@ -106,7 +106,7 @@ export class KeyHold {
     return this.scope !== undefined;
   }
 
-  /** Whether the hold is open, and nothing that it may have read has been rolled back or found expired. */
+  /** Whether the lock is open, and nothing that it may have read has been rolled back or found expired. */
   get isValid(): boolean {
     if (this.#writes.hasAccessedExpired) return false;
     if (this.#writes.hasAccessedExpiredField && this.#prolongedFieldMs <= this.#expiredFieldMs) return false;
@@ -119,24 +119,24 @@ export class KeyHold {
     return this.isExclusive ? this.coversPosition(key.bucket, key.position) : this.#writes.hasAccessed(key);
   }
 
-  /** Only an exclusive hold covers whole positions. */
+  /** Only an exclusive lock covers whole positions. */
   coversPosition(bucket: number, position: number): boolean {
     return bucket < FIRST_SYSTEM_BUCKET && this.scope?.covers(bucket, position) === true;
   }
 
-  /** Holds a key before the first access to it. */
+  /** Locks a key before the first access to it. */
   include(key: EngineKey): void {
     this.#writes.access(key);
   }
 
-  /** Called when a read has found a key expired. A hold for which it is still live could bring it back. */
+  /** Called when a read has found a key expired. A lock for which it is still live could bring it back. */
   noteExpired(key: EngineKey, expiresAtMs: number): void {
     if (!this.isReadOnly && expiresAtMs > this.wallMs) this.#writes.noteExpired(key);
   }
 
   /**
    * Called when a read has found a hash field expired. A hash can lose fields all the time, so accessing it does not
-   * suffice to invalidate the hold. The hold must also have prolonged a field that was due by then.
+   * suffice to invalidate the lock. The lock must also have prolonged a field that was due by then.
    */
   noteExpiredField(key: EngineKey, expiresAtMs: number): void {
     if (this.isReadOnly || expiresAtMs <= this.wallMs) return;
@@ -144,7 +144,7 @@ export class KeyHold {
     this.#expiredFieldMs = Math.max(this.#expiredFieldMs, expiresAtMs);
   }
 
-  /** Called when one of the hold's commands has postponed or removed the expiry of a hash field. */
+  /** Called when one of the lock's commands has postponed or removed the expiry of a hash field. */
   noteProlongedField(oldExpiresAtMs: number): void {
     this.#prolongedFieldMs = Math.min(this.#prolongedFieldMs, oldExpiresAtMs);
   }
@@ -184,8 +184,8 @@ export class KeyHold {
   }
 
   /**
-   * Ends the hold, and stores its writes as those of the current command. Returns `outdated`, and stores nothing, if
-   * the hold is no longer valid. Throws a `Refusal` if the disk is full.
+   * Ends the lock, and stores its writes as those of the current command. Returns `outdated`, and stores nothing, if
+   * the lock is no longer valid. Throws a `Refusal` if the disk is full.
    */
   apply(): 'outdated' | 'unchanged' | 'written' {
     const { recordStore } = this.#parts;

@@ -1,4 +1,4 @@
-/** The open holds of a node (`key-hold.ts`), and the commands that wait to open one. */
+/** The open locks of a node (`key-hold.ts`), and the commands that wait to open one. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { CollectionIdentity } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
@@ -8,7 +8,7 @@ import { KeyHold, type HoldEndReason, type HoldOptions } from './key-hold.ts';
 import type { RecordStore } from './record-store.ts';
 
 /**
- * The limit for exclusive holds, and separately for the others, because each may keep a reply of the maximum size.
+ * The limit for exclusive locks, and separately for the others, because each may keep a reply of the maximum size.
  * Published in `docs/reference/limits.md`.
  */
 export const MAX_HOLDS = 4;
@@ -21,9 +21,9 @@ interface KeyHoldsParts {
 
 export class KeyHolds {
   all: readonly KeyHold[] = [];
-  /** Whether any hold is open. Every command checks this. */
+  /** Whether any lock is open. Every command checks this. */
   any = false;
-  /** Commands wait for an exclusive hold until it is this old, and are then rejected. */
+  /** Commands wait for an exclusive lock until it is this old, and are then rejected. */
   busyMs = 5000;
   /** The id stamps of the collections that long commands are building. They have pages, but no head yet. */
   readonly building: Set<number> = new Set();
@@ -33,7 +33,7 @@ export class KeyHolds {
   readonly #exclusiveQueue: TurnQueue;
   readonly #sharedQueue: TurnQueue;
   #isStopped = false;
-  /** Whether a hold has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
+  /** Whether a lock has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
   #isWaking = false;
   #keepsOpen = false;
   readonly #onWrite = (key: EngineKey): void => {
@@ -47,12 +47,12 @@ export class KeyHolds {
     this.#sharedQueue = new TurnQueue(parts.clock, () => this.#vacancies(false));
   }
 
-  /** Whether no exclusive hold can be opened, and it is useless to wait for that. */
+  /** Whether no exclusive lock can be opened, and it is useless to wait for that. */
   get areAllBusy(): boolean {
     return this.all.filter(({ isBusy }) => isBusy).length >= MAX_HOLDS;
   }
 
-  /** Returns a promise if a new hold must wait. `hasWaited` keeps the place of a caller that has waited before. */
+  /** Returns a promise if a new lock must wait. `hasWaited` keeps the place of a caller that has waited before. */
   waitForVacancy(isExclusive: boolean, hasWaited: boolean): Promise<void> | undefined {
     const queue = isExclusive ? this.#exclusiveQueue : this.#sharedQueue;
     const mayOpen = this.#vacancies(isExclusive) > 0 && (hasWaited || (queue.length === 0 && !this.#isWaking));
@@ -81,7 +81,7 @@ export class KeyHolds {
     return hold;
   }
 
-  /** Makes all commands for these databases wait until the hold is closed. */
+  /** Makes all commands for these databases wait until the lock is closed. */
   openBarrier(partition: number | undefined, databases: readonly number[]): KeyHold {
     return this.open({ partition, scope: { covers: (db) => databases.includes(db) }, isBarrier: true });
   }
@@ -95,12 +95,12 @@ export class KeyHolds {
     return this.all.find((hold) => hold.isBarrier && (hold.partition === undefined || hold.partition === partition));
   }
 
-  /** Returns the holds that a write to this key would end. */
+  /** Returns the locks that a write to this key would end. */
   on(key: EngineKey): KeyHold[] {
     return this.all.filter((hold) => hold.covers(key));
   }
 
-  /** Runs `work`, whose writes end no hold. They must change nothing that a hold can see. */
+  /** Runs `work`, whose writes end no lock. They must change nothing that a lock can see. */
   keepOpen(work: () => void): void {
     this.#keepsOpen = true;
     try {
@@ -114,19 +114,19 @@ export class KeyHolds {
     return this.all.find((hold) => hold.coversPosition(bucket, position));
   }
 
-  /** Ends all holds, or those in one partition. */
+  /** Ends all locks, or those in one partition. */
   closeAll(end: HoldEndReason, partition?: number): void {
     for (const hold of this.all) if (partition === undefined || hold.partition === partition) hold.close(end);
   }
 
-  /** Ends the holds of scripts, and returns whether there were any. */
+  /** Ends the locks of scripts, and returns whether there were any. */
   killScripts(): boolean {
     const holds = this.all.filter(({ isBarrier, isExclusive }) => isExclusive && !isBarrier);
     for (const hold of holds) hold.close('killed');
     return holds.length > 0;
   }
 
-  /** Ends all present and future holds. */
+  /** Ends all present and future locks. */
   stop(): void {
     this.#isStopped = true;
     this.closeAll('stopped');

@@ -131,7 +131,7 @@ export class RecordStore {
    * existing ones.
    */
   onWrite: ((key: EngineKey) => void) | undefined;
-  /** Like `onWrite`. It is set while a long script holds keys (`key-holds.ts`). */
+  /** Like `onWrite`. It is set while a long script has locked keys (`key-holds.ts`). */
   onWriteWhileHeld: ((key: EngineKey) => void) | undefined;
   /** Like `onWrite`. It is set while clients wait for keys (`blocking/waiters.ts`). */
   onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;

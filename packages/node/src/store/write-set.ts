@@ -3,7 +3,7 @@
  * the node's records or all dropped.
  *
  * 1. Only the transaction's own reads see the buffered writes. A write set exists for at most one event-loop turn,
- *    unless its keys are held (`key-hold.ts`).
+ *    unless its keys are locked (`key-hold.ts`).
  * 2. Every check that can reject a write is made when the write is buffered. `apply` therefore either stores all
  *    writes, or throws before it has stored any.
  * 3. A write without a causal context normally gets its timestamp in `apply`, which encodes its record directly into

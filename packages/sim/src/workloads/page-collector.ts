@@ -4,7 +4,7 @@
  *
  * 1. any replica ever has a head without all its pages, even an expired head;
  * 2. the list has an element that was deleted, or lacks one that was not;
- * 3. the collector ends a hold without waiting for it;
+ * 3. the collector ends a lock without waiting for it;
  * 4. unreachable pages remain at rest.
  */
 import { asciiBytes } from '@torc/base/bytes';
@@ -76,9 +76,9 @@ class PageCollectorWorkload {
     const { holds } = this.#leader().running.node;
     const hold = holds.open({ scope: { covers: () => true } });
     await this.#ring.world.pass(REST_MS);
-    if (hold.end !== undefined) this.#ring.violations.push('the collector ended a hold without waiting for it');
+    if (hold.end !== undefined) this.#ring.violations.push('the collector ended a key lock without waiting for it');
     hold.close('released');
-    await this.#checkWhenIdle('a hold');
+    await this.#checkWhenIdle('a key lock');
   }
 
   async #recreate(): Promise<void> {

@@ -170,7 +170,7 @@ test('a leader that is always busy still steps down without a majority', async (
   }, MAX_BUSY_MS + 2000);
 });
 
-/** Makes every MSET hold keys for `ms` before it runs, as a very large one does. Returns how often that work began. */
+/** Makes every MSET lock keys for `ms` before it runs, as a very large one does. Returns how often that work began. */
 function runLong({ mock }: TestContext, { cluster, leader }: Ring, ms: number): { readonly starts: number } {
   const run = Reflect.get(ForwardedRunner.prototype, 'run');
   const { holds } = cluster.node(leader).node;

@@ -260,7 +260,7 @@ export const BACKGROUND_COMMANDS: readonly string[] = names(`
 `);
 
 /**
- * Commands that handle any number of names in one turn, because they use state that no hold covers. They are listed in
+ * Commands that handle any number of names in one turn, because they use state that no lock covers. They are listed in
  * `docs/reference/limits.md`.
  */
 export const UNSLICED_COMMANDS: readonly string[] = names(`
