@@ -20,6 +20,10 @@ export const FILES_OUTSIDE_ROTATION: ReadonlyMap<string, string> = new Map([
     'packages/cli/test/hot-keys/hot.deep.test.ts',
     'It must sustain a rate of requests without a single timeout, so it needs a quiet machine.',
   ],
+  [
+    'packages/cli/test/growth/layouts.deep.test.ts',
+    'It moves 2 GiB four times and asserts latencies in real time. The long tier has the same scenario with 8 MiB.',
+  ],
 ]);
 
 /** The length of git's shortest abbreviation. Further digits are ignored, so that all forms of a hash agree. */

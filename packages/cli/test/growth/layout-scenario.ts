@@ -1,0 +1,169 @@
+/**
+ * The life cycle of database 0 in real processes with default settings: it is filled on three nodes, sharded and spread
+ * when two nodes are added, and unsharded again. Each step runs under checked load, and beside long-lived clients.
+ */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChangeStatus, DatabaseStatus } from '@torc/server/status';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { LongLivedClients } from './long-lived-clients.ts';
+
+const VALUE_BYTES = 2048;
+const KEYS_PER_MSET = 64;
+const WRITERS = 4;
+
+export interface ScenarioOptions {
+  readonly sizeMib: number;
+  /** Whether n1, which requests and drives each step, is killed while replicas are moving. */
+  readonly kills: boolean;
+  report(step: StepReport): void;
+}
+
+export interface StepReport {
+  readonly name: string;
+  readonly seconds: number;
+  readonly requests: number;
+  readonly slowestMs: number;
+  /** Counts of the requests that failed and were retried, by error code. */
+  readonly retried: Readonly<Record<string, number>>;
+}
+
+export async function growAndUnshard(options: ScenarioOptions): Promise<void> {
+  await using ring = new ChangingRing();
+  await ring.found(3, '--sharded', 'none');
+  const scenario = new Scenario(ring, options);
+  await scenario.fill();
+
+  await scenario.step('add two nodes', () => scenario.addNodes());
+  const even = (scenario.keys * 3) / 5;
+  const spread = await scenario.keyCounts();
+  assert.ok(
+    spread.every((count) => Math.abs(count / even - 1) < 0.1),
+    `the nodes have ${spread.join(', ')} keys`,
+  );
+
+  await scenario.step('unshard', () => scenario.unshard());
+  const gathered = (await scenario.keyCounts()).toSorted((a, b) => a - b);
+  assert.deepEqual(gathered, [0, 0, scenario.keys, scenario.keys, scenario.keys]);
+  await ring.run('torc verify');
+}
+
+class Scenario {
+  readonly keys: number;
+  readonly #ring: ChangingRing;
+  readonly #options: ScenarioOptions;
+  readonly #timeoutMs: number;
+
+  constructor(ring: ChangingRing, options: ScenarioOptions) {
+    this.keys = (options.sizeMib * 2 ** 20) / VALUE_BYTES;
+    this.#ring = ring;
+    this.#options = options;
+    this.#timeoutMs = 240_000 + 500 * options.sizeMib;
+  }
+
+  async fill(): Promise<void> {
+    const write = async (writer: number): Promise<void> => {
+      using client = await this.#connect();
+      for (let key = writer * KEYS_PER_MSET; key < this.keys; key += WRITERS * KEYS_PER_MSET) {
+        const pairs = Array.from({ length: KEYS_PER_MSET }, (_, n) => [`bulk:${key + n}`, randomBytes(VALUE_BYTES)]);
+        await this.#until('MSET succeeds', async () => (await client.command('MSET', ...pairs.flat())) === 'OK');
+      }
+    };
+    await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
+  }
+
+  async step(name: string, work: () => Promise<void>): Promise<void> {
+    const ring = this.#ring;
+    using clients = await LongLivedClients.connect(ring.node('n2').port);
+    const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+    await work().finally(() => load.stop());
+    this.#options.report({
+      name,
+      seconds: load.seconds.length,
+      requests: load.requests,
+      slowestMs: Math.round(load.seconds.flat().reduce((max, ms) => Math.max(max, ms), 0)),
+      retried: Object.fromEntries(load.retried),
+    });
+    await load.check();
+    assert.deepEqual(load.violations, []);
+    await clients.check();
+
+    // The next load expects its keys to be absent.
+    using client = await this.#connect();
+    for (const key of (await client.command('KEYS', 'load:*')) as Buffer[]) await client.command('DEL', key);
+    await ring.holds(this.keys);
+  }
+
+  async addNodes(): Promise<void> {
+    const ring = this.#ring;
+    for (const name of ['n4', 'n5']) {
+      const node = await ring.standby(name);
+      ring.forget(node);
+      await ring.run(`torc add 127.0.0.1:${node.port} --yes --no-wait`);
+      await node.process.ready();
+      ring.nodes = [...ring.nodes, node];
+    }
+    const replicasLeft = async (): Promise<number> =>
+      (await this.#ask<ChangeStatus[]>('TORC.MOVES')).reduce((sum, change) => sum + change.replicasLeft, 0);
+    if (this.#options.kills) await this.#killAfterProgress(replicasLeft);
+    await this.#until('both nodes are added', async () =>
+      (await this.#ask<ChangeStatus[]>('TORC.MOVES')).every(({ state }) => state === 'done'),
+    );
+    await this.#untilLayout('sharded');
+  }
+
+  async unshard(): Promise<void> {
+    await this.#ring.run('torc db unshard 0 --no-wait');
+    if (this.#options.kills) await this.#killAfterProgress(async () => (await this.#database()).change?.placed);
+    await this.#untilLayout('unsharded');
+  }
+
+  async keyCounts(): Promise<number[]> {
+    const statuses = await Promise.all(this.#ring.nodes.map((node) => statusOf(node.process)));
+    return statuses.map(({ engine }) => engine.keys);
+  }
+
+  /** Kills n1 once `progress` has changed, and restarts it when the others have noticed. */
+  async #killAfterProgress(progress: () => Promise<number | undefined>): Promise<void> {
+    const first = (await progress()) ?? assert.fail('the step has ended before the kill');
+    await this.#until('a replica has moved', async () => (await progress()) !== first);
+    const { process: n1 } = this.#ring.node('n1');
+    await n1.kill();
+    await this.#until('n1 is reported as down', async () =>
+      /^ *n1 .*\bdown\b/m.test((await this.#ring.place.sh('torc status', this.#ring.node('n2').port)).text),
+    );
+    await n1.restart();
+  }
+
+  #untilLayout(layout: string): Promise<void> {
+    return this.#until(`database 0 is ${layout}`, async () => {
+      const database = await this.#database();
+      return database.layout === layout && database.change === undefined;
+    });
+  }
+
+  async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
+    await until(what, this.#timeoutMs, async () => (await holds()) || undefined);
+  }
+
+  async #database(): Promise<DatabaseStatus> {
+    return (await this.#ask<DatabaseStatus[]>('TORC.DB', 'LIST'))[0] as DatabaseStatus;
+  }
+
+  /** Pauses first, because it is used for polling, and each of these commands surveys all members. */
+  async #ask<T>(...words: string[]): Promise<T> {
+    await sleep(200);
+    using client = await this.#connect();
+    return JSON.parse(textOf(await client.command(...words))) as T;
+  }
+
+  #connect(): Promise<RawClient> {
+    return RawClient.connect(this.#ring.node('n2').port);
+  }
+}
