@@ -25,6 +25,8 @@ export interface Observation extends Readonly<Record<Signal, number>> {
 
 export interface UnshardedLoad {
   readonly db: number;
+  /** The replication factor that the database would have if it were sharded. */
+  readonly copies: number;
   /** The database's share of all accesses. */
   readonly accesses: number;
   /** The value that the signal `disk` would have if the members stored nothing else. */
@@ -32,8 +34,6 @@ export interface UnshardedLoad {
   /** Why the autoscaler may not shard the database, or null if it may. */
   readonly obstacle: keyof typeof OBSTACLES | null;
 }
-
-const DEFAULT_REPLICA_COUNT = 3;
 
 const OBSTACLES = {
   pinned: 'an operator has chosen its layout',
@@ -160,8 +160,7 @@ function growth(policy: Policy, memory: AutoscalerState, seen: Observation): Sca
     .join(', ');
   const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
   // Sharding frees no space while every node stores all data.
-  const helps = (at: number): boolean => due[at] !== 'disk' || maxNodes > DEFAULT_REPLICA_COUNT;
-  const shardable = limits.find((limit, at) => limit?.obstacle === null && helps(at));
+  const shardable = limits.find((limit, at) => limit?.obstacle === null && (due[at] !== 'disk' || maxNodes > limit.copies));
   if (shardable !== undefined) {
     const { db } = shardable;
     const why = `${text}, because of the unsharded database ${db}`;

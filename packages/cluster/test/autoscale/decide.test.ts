@@ -160,7 +160,7 @@ test('high disk usage adds a node, unless an unsharded database alone exceeds th
   ): string => {
     const nowMs = DEFAULT_POLICY.grow.pauseMs;
     const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
-    const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, accesses: 0, disk, obstacle }] };
+    const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, copies: 3, accesses: 0, disk, obstacle }] };
     const { action, reason } = decide(policy, memory, inputs, nowMs).decision;
     return `${action} ${reason}`;
   };

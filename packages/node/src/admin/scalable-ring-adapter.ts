@@ -119,6 +119,7 @@ function unshardedLoads(
     const isUnsafe = verdict === 'fails' || verdict === 'unknown';
     return {
       db,
+      copies: topology.classes[0]?.replicaCount ?? 0,
       accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
       disk: thousandths(Math.max(0, ...disks)),
       obstacle: isLayoutPinned(topology, db) ? 'pinned' : isUnsafe ? verdict : null,

@@ -230,7 +230,7 @@ test('the name after auto-10 is auto-11, ignoring malformed member names such as
 
 test('an overloaded unsharded database is sharded once that is safe, and no node is added before', async () => {
   const world = new World();
-  const busy = { db: 2, accesses: 0.9, disk: 0 };
+  const busy = { db: 2, copies: 3, accesses: 0.9, disk: 0 };
   world.commands = 500;
   world.unsharded = [{ ...busy, obstacle: 'fails' }];
   await world.scheduler.runFor(100_000);
