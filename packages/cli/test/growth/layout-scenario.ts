@@ -9,7 +9,7 @@ import type { ChangeStatus, DatabaseStatus } from '@torc/server/status';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
-import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { statusOf } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { LongLivedClients } from './long-lived-clients.ts';
@@ -35,8 +35,8 @@ export interface StepReport {
 }
 
 export async function growAndUnshard(options: ScenarioOptions): Promise<void> {
-  await using ring = new ChangingRing();
-  await ring.found(3, '--sharded', 'none');
+  await using ring = new ResizableRing();
+  await ring.bootstrap(3, '--sharded', 'none');
   const scenario = new Scenario(ring, options);
   await scenario.fill();
 
@@ -56,11 +56,11 @@ export async function growAndUnshard(options: ScenarioOptions): Promise<void> {
 
 class Scenario {
   readonly keys: number;
-  readonly #ring: ChangingRing;
+  readonly #ring: ResizableRing;
   readonly #options: ScenarioOptions;
   readonly #timeoutMs: number;
 
-  constructor(ring: ChangingRing, options: ScenarioOptions) {
+  constructor(ring: ResizableRing, options: ScenarioOptions) {
     this.keys = (options.sizeMib * 2 ** 20) / VALUE_BYTES;
     this.#ring = ring;
     this.#options = options;
@@ -97,7 +97,7 @@ class Scenario {
     // The next load expects its keys to be absent.
     using client = await this.#connect();
     for (const key of (await client.command('KEYS', 'load:*')) as Buffer[]) await client.command('DEL', key);
-    await ring.holds(this.keys);
+    await ring.waitForKeyCount(this.keys);
   }
 
   async addNodes(): Promise<void> {

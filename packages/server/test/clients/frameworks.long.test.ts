@@ -28,10 +28,10 @@ const PROGRAMS: readonly (readonly [name: string, InstalledPrograms, file: strin
   ['Spring Session', java, 'java', ...JAVA_ARGUMENTS, 'Sessions'],
 ];
 
-describe('frameworks on an unsharded database 0', { skip: skipUnlessTorc }, () => {
+describe('frameworks on a ring with the default layouts', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
-    ring = await TorcRing.start(3, undefined, '--unsharded', '0-15');
+    ring = await TorcRing.start(3, undefined, '--sharded', 'none');
     // A quiesced node leads nothing, so it forwards every command.
     using client = await RawClient.connect(ring.node(1).port);
     await client.command('TORC.QUIESCE', 'n1', '3600000');

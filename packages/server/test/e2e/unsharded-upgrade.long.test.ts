@@ -1,4 +1,4 @@
-/** An unsharded database while its ring is upgraded from release 0.2, and while a member returns to that release. */
+/** Database layouts while a ring is upgraded from release 0.2, and while a member returns to that release. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
@@ -26,6 +26,35 @@ async function verdictAt(node: TorcProcess): Promise<string | undefined> {
   const [json = ''] = await ask(node, 'TORC.DB LIST');
   return (JSON.parse(json) as DatabaseStatus[])[1]?.use?.verdict;
 }
+
+async function changeLayout(node: TorcProcess, db: number, layout: string): Promise<void> {
+  await ask(node, `TORC.DB LAYOUT ${db} ${layout}`);
+  await until(`database ${db} has changed its layout`, TIMEOUT_MS, async () => {
+    const [json = ''] = await ask(node, 'TORC.DB LIST');
+    const database = (JSON.parse(json) as DatabaseStatus[])[db] as DatabaseStatus;
+    return (database.layout === layout && database.change === undefined) || undefined;
+  });
+}
+
+test('a ring of 0.2 with data changes its layouts once all members are upgraded', { skip: release.missing }, async () => {
+  await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');
+  const n1 = ring.node(1);
+  await ask(n1, 'RPUSH old a b', 'RENAME old list', 'SET text v', 'SELECT 0', 'MSET a 1 b 2');
+  for (const node of ring.nodes) {
+    await node.stop();
+    await node.upgrade();
+    await waitUntilCaughtUp(ring.nodes);
+    if (node !== n1) continue;
+    using client = await RawClient.connect(n1.port);
+    assert.match(textOf(await client.command('TORC.DB', 'LAYOUT', '0', 'UNSHARDED')), /upgrade every member first/);
+  }
+  await changeLayout(n1, 1, 'sharded');
+  await changeLayout(n1, 0, 'unsharded');
+  for (const node of ring.nodes) {
+    const replies = await ask(node, 'LRANGE list 0 -1', 'GET text', 'SELECT 0', 'MSETNX a 3 b 3', 'MGET a b');
+    assert.deepEqual(replies, ['[a, b]', 'v', 'OK', '0', '[1, 2]']);
+  }
+});
 
 test('DBSIZE and FLUSHDB work during a rolling upgrade, while cross-slot usage is reported as unknown', {
   skip: release.missing,
