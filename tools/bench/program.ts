@@ -25,6 +25,8 @@ import { benchPage } from './page/page.ts';
 import { PAGE_COMMAND } from './page/options.ts';
 import { benchPauses } from './pauses/pauses.ts';
 import { PAUSES_COMMAND } from './pauses/options.ts';
+import { PIPELINE_COMMAND } from './pipeline/options.ts';
+import { benchPipeline } from './pipeline/pipeline.ts';
 import { benchProfile } from './profile/profile.ts';
 import { PROFILE_COMMAND } from './profile/options.ts';
 import { benchPubSub } from './pubsub/pubsub.ts';
@@ -47,6 +49,7 @@ export function benchProgram(): Command {
   const benchmarks = [
     RESP_COMMAND.create(benchResp),
     CLUSTER_COMMAND.create(benchCluster),
+    PIPELINE_COMMAND.create(benchPipeline),
     HTTP_COMMAND.create(benchHttp),
     PUBSUB_COMMAND.create(benchPubSub),
     SCRIPT_COMMAND.create(benchScript),
