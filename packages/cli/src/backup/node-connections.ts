@@ -147,7 +147,7 @@ export class NodeConnections {
   }
 }
 
-/** Repeats `work` after each `Interruption`, for half a minute. If `progress` has changed, that time begins again. */
+/** Repeats `work` after each `TransientBackupError`, for half a minute. A change of `progress` restarts that time. */
 export function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress?: () => number): Promise<T> {
   return retry(RETRY_POLICIES.backupNode, (error) => error instanceof Interruption, work, progress);
 }

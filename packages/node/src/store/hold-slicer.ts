@@ -1,5 +1,5 @@
 /**
- * Runs the work of a hold (`key-hold.ts`) in slices, and yields to the event loop between them. Long commands, long
+ * Runs the work of a key lock (`key-hold.ts`) in slices, and yields to the event loop between them. Long commands, long
  * scripts and the relocation of collections all run this way.
  */
 import type { Clock } from '@torc/base/ports/clock';
@@ -11,8 +11,8 @@ import { PageBuilder, type PageBuilderHost } from './page-builder.ts';
 const SLICE_MS = 2;
 const SLICE_STEPS = 256;
 
-/** Thrown instead of running a slice if the hold is no longer valid. */
-export const HOLD_ENDED: Error = new Error('the hold of a long run has ended');
+/** Thrown instead of running a slice if the lock is no longer valid. */
+export const HOLD_ENDED: Error = new Error('the key lock of a long run has ended');
 
 type Steps = Generator<void, void, void>;
 

@@ -64,7 +64,7 @@ test('a cursor fails within its page if the memtable is released during its walk
   assert.throws(() => cursor.value(), CAUGHT);
 });
 
-test('a hold may keep a collection open across a flush, because it copies the pages', async () => {
+test('the owner of a key lock may keep a collection open across a flush, because it copies the pages', async () => {
   const world = await withFlushedList(50);
   const { engine, holds } = world.node;
   const hold = holds.open({});
